@@ -143,7 +143,8 @@ impl Case {
         );
         let Some(tools) = tools else { return println!() };
         let (said, took) = self.tlc(tools, 2, seconds);
-        if said.contains("Model checking completed") {
+        // It says so too when its time is over.
+        if said.contains("Model checking completed") && took < f64::from(seconds) {
             assert_eq!(two.sizes, sizes(&said).expect("TLC tells them"), "{}: the counts are those of TLC", self.name);
         }
         let line = said.lines().rev().find(|line| line.contains(" states generated")).expect("TLC tells how many");
@@ -164,7 +165,7 @@ fn main() {
             return case.run(threads.parse().expect("it is a number"));
         }
     }
-    let tools = Tools::find("checker").map(Arc::new);
+    let tools = Tools::find("checker").map(|tools| Arc::new(tools.measured()));
     let seconds = std::env::var("TLC_SECONDS").ok().and_then(|n| n.parse().ok()).unwrap_or(30);
     println!(
         "generated states a second, in thousands; distinct ones a second with two threads; bytes for each with one"

@@ -351,17 +351,9 @@ fn directory_of(model: &str) -> PathBuf {
     path.and_then(|path| Some(path.parent()?.to_owned())).expect("there is such an example")
 }
 
-/// What takes TLC long is asked of it with smaller constants.
+/// What takes TLC long is asked of it with smaller constants, and of `mpcal-build verify` as it is.
 const SMALLER: &[(&str, &str)] =
     &[("Changes = 3", "Changes = 2"), ("Payments = 3", "Payments = 2"), ("NumItems = 5", "NumItems = 3")];
-
-/// Has `mpcal-build verify` explore a model that is fine.
-fn verify(directory: &Path, file: &str, config: &str) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["verify", "--allow-deadlock", "--config", config, file]).current_dir(directory);
-    let output = command.output().expect("the command runs");
-    assert!(output.status.success(), "{file}: {}", mpcal_tests::text(&output));
-}
 
 /// Our translation of each example satisfies its properties, and is the one in the repository; a
 /// broken variant is found out.
@@ -392,9 +384,9 @@ fn examples_hold_and_their_faults_are_found() {
                 // A second request is needed for an answer to be late.
                 settings = settings.replace("Rounds = 1", "Rounds = 2");
             }
-            if fine && SMALLER.iter().any(|(usual, _)| settings.contains(usual)) {
-                verify(&source, &file, &config);
-                settings = SMALLER.iter().fold(settings, |settings, (usual, smaller)| settings.replace(usual, smaller));
+            if let Some((usual, smaller)) = SMALLER.iter().find(|(usual, _)| fine && settings.contains(usual)) {
+                command(&source, &["verify", "--allow-deadlock", "--config", &config, &file]);
+                settings = settings.replace(usual, smaller);
             }
             fs::write(directory.path().join(&config), settings).expect("a file can be written");
             // As `verified` asks, so that TLC answers once.
