@@ -36,6 +36,7 @@ pub struct Config {
     out_dir: Option<PathBuf>,
     pub(crate) configuration: Option<PathBuf>,
     invariants: Vec<String>,
+    pub(crate) closed: bool,
     untyped: bool,
     unoptimized: bool,
     pub(crate) deny: Vec<String>,
@@ -121,8 +122,11 @@ impl Config {
         self
     }
 
-    /// A model in a file.
-    pub(crate) fn compilation(&self, path: &Path) -> Result<Compilation, Error> {
+    /// A model in a file, to be asked questions: `mpcal_check::Interpreted` explores one.
+    ///
+    /// # Errors
+    /// If the file or its configuration cannot be read.
+    pub fn compilation(&self, path: &Path) -> Result<Compilation, Error> {
         let options = self.options(self.configuration_of(path)?);
         Ok(Compilation::new(self.source(path)?, &self.loader(path.parent()), options))
     }
@@ -138,6 +142,7 @@ impl Config {
             configuration,
             rules: self.rules(),
             invariants: self.invariants.clone(),
+            closed: self.closed,
             untyped: self.untyped,
             unoptimized: self.unoptimized,
             deny: self.deny.clone(),

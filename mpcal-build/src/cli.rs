@@ -4,6 +4,7 @@
 //! or written.
 
 mod check;
+mod compiled;
 mod explain;
 mod explain_trace;
 mod files;
@@ -11,6 +12,7 @@ mod fmt;
 mod graph;
 mod init;
 mod itf;
+#[cfg(feature = "lsp")]
 mod lsp;
 mod manual;
 mod pluscal;
@@ -31,6 +33,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand, ValueEnum};
 
+pub use self::compiled::Linked;
 use crate::Config;
 
 /// Compiles Modular PlusCal to plain PlusCal for TLC and to typed Rust.
@@ -112,6 +115,7 @@ enum Command {
     /// Make a crate with a first model, ready to run.
     Init(init::Init),
     /// Serve an editor: the language server, over standard input and output.
+    #[cfg(feature = "lsp")]
     Lsp(lsp::Lsp),
     /// Print a script that completes this command in a shell.
     Completions(manual::Completions),
@@ -132,6 +136,16 @@ enum Exit {
 /// Runs the command with the arguments of the process.
 #[must_use]
 pub fn main() -> ExitCode {
+    run(None)
+}
+
+/// The same in a program that has the code of a model in it, as `verify --compiled` builds one.
+#[must_use]
+pub fn main_with(linked: &Linked) -> ExitCode {
+    run(Some(linked))
+}
+
+fn run(linked: Option<&Linked>) -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return ExitCode::from(misused(&error) as u8),
@@ -153,7 +167,7 @@ pub fn main() -> ExitCode {
     let exit = match cli.command {
         Command::Check(c) => c.run(&config, cli.message_format),
         Command::Watch(c) => c.run(&config, cli.message_format),
-        Command::Verify(c) => c.run(&config, cli.message_format),
+        Command::Verify(c) => c.run(&config, linked, cli.message_format),
         Command::Walk(c) => c.run(&config, cli.message_format),
         Command::Trace(c) => c.run(&config, cli.message_format),
         Command::Pluscal(c) => c.run(&config, cli.message_format),
@@ -165,6 +179,7 @@ pub fn main() -> ExitCode {
         Command::ExplainTrace(c) => c.run(&config, cli.message_format),
         Command::Tlc(c) => c.run(&config, cli.message_format),
         Command::Init(c) => c.run(cli.message_format),
+        #[cfg(feature = "lsp")]
         Command::Lsp(c) => c.run(&config, cli.message_format),
         Command::Completions(c) => c.run(cli.message_format),
         Command::Man(c) => c.run(cli.message_format),

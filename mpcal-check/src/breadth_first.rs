@@ -10,6 +10,7 @@ use mpcal_values::EvalError;
 use parking_lot::Mutex;
 
 use crate::checkpoint::{self, Counts};
+use crate::dump::Dump;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
 use crate::limits::{Limits, Progress, Watch};
@@ -69,7 +70,7 @@ struct Batch {
 }
 
 /// How many states are recent: what is known of them stays in the processor.
-const RECENT: usize = 1 << 15;
+const RECENT: usize = 1 << 13;
 
 impl Default for Batch {
     fn default() -> Self {
@@ -86,10 +87,14 @@ impl Default for Batch {
 }
 
 impl Batch {
+    #[inline]
     fn push(&mut self, at: usize, from: Key, change: Change<'_>) {
         let key = change.key.bits();
         self.steps += 1;
-        let recent = &mut self.recent[(key >> 64) as usize % RECENT];
+        if change.components.is_empty() {
+            return;
+        }
+        let recent = &mut self.recent[change.key.start() as usize % RECENT];
         if *recent == key {
             return;
         }
@@ -133,6 +138,7 @@ struct Search<'s, S> {
     limits: Limits,
     watch: Watch,
     visited: Visited,
+    dump: Option<Mutex<Dump>>,
     generated: AtomicU64,
     /// States that the constraints exclude.
     excluded: AtomicU64,
@@ -190,7 +196,7 @@ pub fn breadth_first_watched<S: System>(
 where
     S::Worker: Send,
 {
-    let Options { threads, limits, keep, spill, .. } = options;
+    let Options { threads, limits, keep, spill, dump, .. } = options;
     let mut workers = (0..*threads.max(&1)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
     let because = |error| Error::Spill { directory: directory.to_owned(), error };
@@ -206,6 +212,7 @@ where
         limits: *limits,
         watch: limits.watch(),
         visited,
+        dump: dump.as_deref().map(Dump::create).transpose()?.map(Mutex::new),
         generated: AtomicU64::new(counts.generated),
         excluded: AtomicU64::new(counts.excluded),
         has_admitted: AtomicBool::new(counts.has_admitted),
@@ -246,6 +253,9 @@ where
             unkept = kept.err().map(|error| format!("{}: {error}", file.display()));
         }
     }
+    search.dump.take().map_or(Ok(()), |dump| dump.into_inner().finish())?;
+    // Before the steps of a counterexample are taken again.
+    let taken = taken(&workers);
     let failure = search.failure.lock().take();
     let failure = match failure {
         Some((_, state, failure)) => {
@@ -260,7 +270,7 @@ where
         depth,
         failure,
         incomplete: search.incomplete.into_inner(),
-        taken: taken(&workers),
+        taken,
         unkept,
     })
 }
@@ -363,6 +373,9 @@ where
                 }
                 let standing = worker.changes(row, key, &mut |_, change| batch.push(at, key, change));
                 let is_stuck = batch.steps == before;
+                if let Some(dump) = self.dump.as_ref().filter(|_| standing != Ok(Standing::Excluded)) {
+                    dump.lock().push(&worker.variables(row));
+                }
                 match standing {
                     Ok(Standing::Excluded) => excluded += 1,
                     // As in a translation: where all have ended, a step changes nothing.

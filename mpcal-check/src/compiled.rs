@@ -6,6 +6,8 @@
 
 mod component;
 pub(crate) mod environment;
+#[cfg(feature = "interpret")]
+mod erased;
 
 use std::sync::Arc;
 
@@ -111,14 +113,11 @@ impl<M: Model> Worker for Sections<M> {
         let (variables, mut may_end) = (self.components.variables.len(), true);
         for n in 0..self.components.processes.len() {
             let (own, process) = (state[variables + n], n as u32);
-            let (memory, known) = self.memories.outcomes(n, own, state, || self.components.run(n, state));
-            for (way, (components, by)) in (0u32..).zip(memory.ways(known)) {
+            let known = self.memories.outcomes(n, own, state, || self.components.run(n, state));
+            for (way, (components, by)) in (0u32..).zip(known.ways) {
                 show(Action { process, way }, Change { components, key: key.changed(by) });
             }
-            if let Some(failure) = memory.failure(known) {
-                return Err(failure.clone());
-            }
-            may_end &= memory.has_ended(known);
+            may_end &= known.has_ended.map_err(Failure::clone)?;
         }
         Ok(if may_end { Standing::MayEnd } else { Standing::Goes })
     }
@@ -208,10 +207,7 @@ impl Components {
                     });
                     let mut changes: Vec<_> = all.collect();
                     changes.push([(variables + n) as u32, process.after()]);
-                    changes.retain(|[at, value]| state[*at as usize] != *value);
-                    let change = |[at, value]: &[u32; 2]| Key::change(*at, state[*at as usize], *value);
-                    let by = changes.iter().map(change).fold(Key::default(), Key::changed);
-                    outcomes.ways.push(Way { changes, by });
+                    outcomes.ways.push(Way::new(state, changes));
                 }
                 Outcome::Blocked | Outcome::Conflict => {}
                 Outcome::Failed(error) => {

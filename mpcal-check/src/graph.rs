@@ -101,11 +101,7 @@ impl Graph {
     fn number(&mut self, row: &Row, numbers: &mut HashTable<u32>) -> u32 {
         let (width, rows) = (self.width, &self.rows);
         let at = |number: &u32| &rows[*number as usize * width..][..width];
-        match numbers.entry(
-            Key::of(row).bits() as u64,
-            |known| at(known) == row,
-            |known| Key::of(at(known)).bits() as u64,
-        ) {
+        match numbers.entry(Key::of(row).start(), |known| at(known) == row, |known| Key::of(at(known)).start()) {
             Entry::Occupied(known) => *known.get(),
             Entry::Vacant(vacant) => {
                 let number = u32::try_from(rows.len() / width).expect("a graph has less than 2^32 states");

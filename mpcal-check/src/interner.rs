@@ -12,9 +12,20 @@ const SHARDS: usize = 16;
 /// The values of one component, shared by all threads.
 pub(crate) struct Interner<T> {
     /// The numbers of values, by their hashes.
-    shards: [RwLock<HashTable<u32>>; SHARDS],
+    shards: [RwLock<HashTable<Entry>>; SHARDS],
     values: boxcar::Vec<T>,
     hasher: FixedState,
+}
+
+/// The hash is kept so that a table can grow without a look at the values.
+struct Entry {
+    hash: u32,
+    number: u32,
+}
+
+/// A table takes the place of an entry from the lowest bits of its hash, and a tag from the highest.
+fn spread(hash: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(hash)
 }
 
 impl<T> Default for Interner<T> {
@@ -26,19 +37,17 @@ impl<T> Default for Interner<T> {
 impl<T: Eq + Hash + Clone> Interner<T> {
     /// The number of a value.
     pub(crate) fn number(&self, value: &T) -> u32 {
-        let hash = self.hasher.hash_one(value);
-        let shard = &self.shards[(hash >> 58) as usize % SHARDS];
-        let is_it = |number: &u32| self.values[*number as usize] == *value;
-        if let Some(known) = shard.read().find(hash, is_it) {
-            return *known;
+        let whole = self.hasher.hash_one(value);
+        let (shard, hash) = (&self.shards[(whole >> 32) as usize % SHARDS], whole as u32);
+        let is_it = |known: &Entry| known.hash == hash && self.values[known.number as usize] == *value;
+        if let Some(known) = shard.read().find(spread(hash), is_it) {
+            return known.number;
         }
-        let mut shard = shard.write();
-        if let Some(known) = shard.find(hash, is_it) {
-            return *known;
-        }
-        let number = u32::try_from(self.values.push(value.clone())).expect("there are fewer than 2^32 values");
-        shard.insert_unique(hash, number, |known| self.hasher.hash_one(&self.values[*known as usize]));
-        number
+        let new = || {
+            let number = u32::try_from(self.values.push(value.clone())).expect("there are fewer than 2^32 values");
+            Entry { hash, number }
+        };
+        shard.write().entry(spread(hash), is_it, |known| spread(known.hash)).or_insert_with(new).get().number
     }
 
     /// All values, by their numbers.
@@ -50,5 +59,27 @@ impl<T: Eq + Hash + Clone> Interner<T> {
     /// The value with a number.
     pub(crate) fn value(&self, number: u32) -> &T {
         &self.values[number as usize]
+    }
+}
+
+/// An interner whose values can go to a file.
+#[cfg(all(feature = "runtime", feature = "interpret"))]
+pub(crate) trait Table {
+    /// The values, encoded in the order of their numbers.
+    fn keep(&self) -> Option<Vec<u8>>;
+
+    /// Takes them in, and says how many they are; nothing unless each gets the number that it had.
+    fn recall(&self, kept: &[u8]) -> Option<usize>;
+}
+
+#[cfg(all(feature = "runtime", feature = "interpret"))]
+impl<T: Eq + Hash + Clone + serde::Serialize + serde::de::DeserializeOwned> Table for Interner<T> {
+    fn keep(&self) -> Option<Vec<u8>> {
+        postcard::to_allocvec(&self.all().collect::<Vec<_>>()).ok()
+    }
+
+    fn recall(&self, kept: &[u8]) -> Option<usize> {
+        let values: Vec<T> = postcard::from_bytes(kept).ok()?;
+        (0..).zip(&values).all(|(number, value)| self.number(value) == number).then_some(values.len())
     }
 }

@@ -28,6 +28,11 @@ impl Key {
         Self(self.0.wrapping_add(by.0))
     }
 
+    /// A hash for a table. The lowest bits of the key of a state would not do: they are zero.
+    pub(crate) fn start(self) -> u64 {
+        (self.0 >> 64) as u64
+    }
+
     pub(crate) fn bits(self) -> u128 {
         self.0
     }
@@ -38,6 +43,7 @@ impl Key {
     }
 
     #[cfg(any(feature = "runtime", feature = "interpret"))]
+    #[inline]
     pub(crate) fn from_words(words: [u32; 3]) -> Self {
         Self(words.iter().fold(0, |all, word| (all << 32) | u128::from(*word)) << 32)
     }
@@ -45,6 +51,11 @@ impl Key {
 
 #[cfg(feature = "interpret")]
 impl Key {
+    /// What stands for some numbers.
+    pub(crate) fn of_numbers(numbers: &[u32]) -> Self {
+        Self(xxh3_128(bytemuck::cast_slice(numbers)))
+    }
+
     /// What stands for anything that can be hashed.
     pub(crate) fn of_value(value: &impl std::hash::Hash) -> Self {
         let mut bytes = Bytes::default();

@@ -16,6 +16,7 @@
 //!   that a process has for itself. What a number stands for is known to the system alone.
 //! * `Compiled`, of the feature `runtime`: the system that generated code is.
 //! * `Interpreted`, of the feature `interpret`: the system that a model is as it is written, with what its configuration asks.
+//!   Given the generated `Code`, it has that take the steps.
 //! * [`check`]: explores a system and looks at its properties.
 //! * `replay`, of the feature `runtime`: whether generated code can take the steps of a counterexample.
 //! * `trace`, of the feature `interpret`: whether a behaviour of a model explains what was recorded of a running system.
@@ -31,9 +32,12 @@ mod by_hand;
 #[cfg(feature = "runtime")]
 mod checker;
 mod checkpoint;
+#[cfg(feature = "interpret")]
+mod code;
 #[cfg(feature = "runtime")]
 mod compiled;
 mod depth_first;
+mod dump;
 mod graph;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 mod interner;
@@ -64,8 +68,6 @@ pub mod trace;
 mod visited;
 mod walks;
 
-#[cfg(feature = "interpret")]
-pub use crate::interpreted::Interpreted;
 pub use crate::{
     breadth_first::{breadth_first, breadth_first_watched, Counterexample, Explored},
     by_hand::{ByHand, End},
@@ -84,3 +86,5 @@ pub use crate::{
     compiled::Compiled,
     replay::{replay, Replayed},
 };
+#[cfg(feature = "interpret")]
+pub use crate::{code::Code, interpreted::Interpreted};

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use crate::memory::{Known, Memory, Outcomes};
+use crate::memory::{Known, Memory, Outcomes, Remembered};
 use crate::system::Row;
 
 /// What others have told a thread and it has not looked at, one after the other:
@@ -45,26 +45,29 @@ impl Memories {
     }
 
     /// What a process can do in a state; if that is not known, the variables that it touches and what that comes to.
+    #[inline]
     pub(crate) fn outcomes(
         &mut self,
         n: usize,
         process: u32,
         state: &Row,
         run: impl FnOnce() -> (Vec<u16>, Outcomes),
-    ) -> (&Memory, Known) {
-        let mut known = self.of_process[n].find(process, state);
-        if known.is_none() && self.listen() {
-            known = self.of_process[n].find(process, state);
+    ) -> Remembered<'_> {
+        let known = self.of_process[n].find(process, state).unwrap_or_else(|| self.find_out(n, process, state, run));
+        self.of_process[n].take(known)
+    }
+
+    #[cold]
+    fn find_out(&mut self, n: usize, process: u32, state: &Row, run: impl FnOnce() -> (Vec<u16>, Outcomes)) -> Known {
+        if let Some(known) = self.listen().then(|| self.of_process[n].find(process, state)).flatten() {
+            return known;
         }
-        let known = known.unwrap_or_else(|| {
-            let (touched, outcomes) = run();
-            let mut row = outcomes.row(process, state, &touched);
-            if outcomes.failure.is_none() {
-                self.tell(n, &touched, &row);
-            }
-            self.of_process[n].add(&touched, &mut row, outcomes.failure)
-        });
-        (&self.of_process[n], known)
+        let (touched, outcomes) = run();
+        let mut row = outcomes.row(process, state, &touched);
+        if outcomes.failure.is_none() {
+            self.tell(n, &touched, &row);
+        }
+        self.of_process[n].add(&touched, &mut row, outcomes.failure)
     }
 
     /// Tells the others what came of a process.

@@ -31,7 +31,10 @@ impl Outcomes {
             None => GOES_ON,
             Some(_) => FAILS,
         };
-        let mut row = vec![end, process];
+        let mut row = Vec::with_capacity(
+            HEAD + touched.len() + 1 + self.ways.iter().map(|way| 4 + 2 * way.changes.len()).sum::<usize>(),
+        );
+        row.extend([end, process]);
         row.extend(touched.iter().map(|variable| state[*variable as usize]));
         row.push(self.ways.len() as u32);
         for Way { changes, by } in &self.ways {
@@ -52,9 +55,25 @@ pub(crate) struct Way {
     pub(crate) by: Key,
 }
 
+impl Way {
+    /// The step from a state that gives these values to components.
+    pub(crate) fn new(state: &Row, mut changes: Vec<[u32; 2]>) -> Self {
+        changes.retain(|[at, value]| state[*at as usize] != *value);
+        let change = |[at, value]: &[u32; 2]| Key::change(*at, state[*at as usize], *value);
+        Self { by: changes.iter().map(change).fold(Key::default(), Key::changed), changes }
+    }
+}
+
 /// Where outcomes are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Known(u32);
+
+/// Outcomes as they are remembered.
+pub(crate) struct Remembered<'m> {
+    pub(crate) ways: Ways<'m>,
+    /// Whether the process has ended, or what is wrong with the step after these.
+    pub(crate) has_ended: Result<bool, &'m Failure>,
+}
 
 /// What the sections of one process led to.
 #[derive(Default)]
@@ -65,8 +84,6 @@ pub(crate) struct Memory {
     by_process: Vec<Own>,
     places: HashTable<Known>,
     rows: Rows,
-    /// The outcomes that were asked for last: neighbouring states differ in little.
-    last: Option<Known>,
     failures: HashMap<Known, Failure, FixedState>,
     hasher: FixedState,
 }
@@ -75,13 +92,15 @@ pub(crate) struct Memory {
 #[derive(Clone, Default)]
 struct Own {
     /// A bit for each set that was touched; the last one stands for all from there on.
-    touched: u64,
+    touched: u32,
+    /// The outcomes that were asked for last, if any set was touched: neighbouring states differ in little.
+    last: u32,
     /// How many steps were taken from it.
     taken: u64,
 }
 
 /// The last bit of [`Own::touched`].
-const OTHERS: usize = 63;
+const OTHERS: usize = 31;
 
 /// Most numbers that are kept. What was known is found out again then: most of it has not been asked for for long.
 const MOST: usize = 1 << 25;
@@ -98,6 +117,7 @@ const CHUNK: usize = 1 << 16;
 
 impl Rows {
     /// A row, and what is behind it.
+    #[inline]
     fn at(&self, Known(at): Known) -> &[u32] {
         &self.chunks[at as usize / CHUNK][at as usize % CHUNK..]
     }
@@ -133,41 +153,47 @@ const END: u32 = 3 << 16;
 
 impl Memory {
     /// What is known of a process in this state, where the variables have these values.
+    #[inline]
     pub(crate) fn find(&mut self, process: u32, state: &Row) -> Option<Known> {
-        let known = match self.last.filter(|known| self.is_at(*known, process, state)) {
-            Some(known) => known,
-            None => self.look_up(process, state)?,
-        };
-        self.last = Some(known);
-        self.by_process[process as usize].taken += u64::from(self.ways(known).left);
+        let own = self.by_process.get(process as usize).filter(|own| own.touched != 0)?;
+        let (last, row) = (Known(own.last), self.rows.at(Known(own.last)));
+        let likely = set(row);
+        if is_at(row, &self.touched[likely], state) {
+            return Some(last);
+        }
+        let known = self.look_up(likely, process, state).or_else(|| self.look_up_others(likely, process, state))?;
+        self.by_process[process as usize].last = known.0;
         Some(known)
     }
 
-    fn look_up(&self, process: u32, state: &Row) -> Option<Known> {
-        let mut left = self.by_process.get(process as usize)?.touched;
-        let mut sets = std::iter::from_fn(|| {
-            let set = left.trailing_zeros() as usize;
-            left &= left.wrapping_sub(1);
-            Some(if set == OTHERS { set..self.touched.len() } else { set..set + 1 }).filter(|_| set <= OTHERS)
-        });
-        sets.find_map(|sets| {
-            sets.into_iter().find_map(|set| {
-                let hash = self.hash(process, self.touched[set].iter().map(|v| state[*v as usize]));
-                let is_it = |known: &Known| self.set(*known) == set && self.is_at(*known, process, state);
-                self.places.find(hash, is_it).copied()
-            })
-        })
+    /// The outcomes in a state, if they are known to touch a set of variables.
+    #[inline]
+    fn look_up(&self, wanted: usize, process: u32, state: &Row) -> Option<Known> {
+        let touched = &self.touched[wanted];
+        let is_it = |known: &Known| {
+            let row = self.rows.at(*known);
+            row[PROCESS] == process && set(row) == wanted && is_at(row, touched, state)
+        };
+        self.places.find(self.hash(process, touched.iter().map(|v| state[*v as usize])), is_it).copied()
     }
 
-    /// The number of the set of variables that were touched.
-    fn set(&self, known: Known) -> usize {
-        (self.rows.at(known)[TOUCHED] & !END) as usize
+    fn look_up_others(&self, tried: usize, process: u32, state: &Row) -> Option<Known> {
+        let sets = self.by_process[process as usize].touched;
+        let mut others = (0..self.touched.len()).filter(|set| *set != tried && sets & (1 << (*set).min(OTHERS)) != 0);
+        others.find_map(|set| self.look_up(set, process, state))
     }
 
-    fn is_at(&self, known: Known, process: u32, state: &Row) -> bool {
+    /// Counts the steps of some outcomes as taken, and shows them.
+    #[inline]
+    pub(crate) fn take(&mut self, known: Known) -> Remembered<'_> {
         let row = self.rows.at(known);
-        let touched = &self.touched[self.set(known)];
-        row[PROCESS] == process && touched.iter().zip(&row[HEAD..]).all(|(v, value)| state[*v as usize] == *value)
+        let ways = &row[HEAD + self.touched[set(row)].len()..];
+        self.by_process[row[PROCESS] as usize].taken += u64::from(ways[0]);
+        let has_ended = match row[TOUCHED] & END {
+            FAILS => Err(&self.failures[&known]),
+            end => Ok(end == ENDED),
+        };
+        Remembered { ways: Ways { left: ways[0], rest: &ways[1..] }, has_ended }
     }
 
     fn hash(&self, process: u32, values: impl Iterator<Item = u32>) -> u64 {
@@ -180,9 +206,7 @@ impl Memory {
     /// Takes in what was found out: a [row](Outcomes::row), the variables that were touched, and what is wrong.
     pub(crate) fn add(&mut self, touched: &[u16], row: &mut [u32], failure: Option<Failure>) -> Known {
         let known = self.learn(touched, row);
-        self.by_process[row[PROCESS] as usize].taken += u64::from(self.ways(known).left);
         self.failures.extend(failure.map(|failure| (known, failure)));
-        self.last = Some(known);
         known
     }
 
@@ -209,10 +233,12 @@ impl Memory {
             return *known;
         }
         let known = self.rows.push(row);
+        self.by_process[process].last = known.0;
         // What hashes looks at all but the table.
         let mut places = std::mem::take(&mut self.places);
         let hash = |known: &Known| {
-            let (row, count) = (self.rows.at(*known), self.touched[self.set(*known)].len());
+            let row = self.rows.at(*known);
+            let count = self.touched[self::set(row)].len();
             self.hash(row[PROCESS], row[HEAD..][..count].iter().copied())
         };
         places.insert_unique(first, known, hash);
@@ -220,31 +246,22 @@ impl Memory {
         known
     }
 
-    /// How many numbers it takes.
-    #[cfg(feature = "interpret")]
-    pub(crate) fn len(&self) -> usize {
-        self.rows.len
-    }
-
-    /// Shows each way.
-    pub(crate) fn ways(&self, known: Known) -> Ways<'_> {
-        let row = &self.rows.at(known)[HEAD + self.touched[self.set(known)].len()..];
-        Ways { left: row[0], rest: &row[1..] }
-    }
-
-    pub(crate) fn failure(&self, known: Known) -> Option<&Failure> {
-        let fails = self.rows.at(known)[TOUCHED] & END == FAILS;
-        self.failures.get(&known).filter(|_| fails)
-    }
-
-    pub(crate) fn has_ended(&self, known: Known) -> bool {
-        self.rows.at(known)[TOUCHED] & END == ENDED
-    }
-
     /// How many steps were taken from each state of the process.
     pub(crate) fn taken(&self) -> impl Iterator<Item = (u32, u64)> + '_ {
         (0..).zip(&self.by_process).map(|(process, own)| (process, own.taken))
     }
+}
+
+/// The number of the set of variables that were touched.
+#[inline]
+fn set(row: &[u32]) -> usize {
+    (row[TOUCHED] & !END) as usize
+}
+
+/// Whether the variables that were touched have the same values in a row and in a state.
+#[inline]
+fn is_at(row: &[u32], touched: &[u16], state: &Row) -> bool {
+    touched.iter().zip(&row[HEAD..]).all(|(v, value)| state[*v as usize] == *value)
 }
 
 /// The ways of a process.
@@ -257,6 +274,7 @@ impl<'m> Iterator for Ways<'m> {
     /// The components that it changes, and by how much the key.
     type Item = (&'m [[u32; 2]], Key);
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         self.left = self.left.checked_sub(1)?;
         let [count, a, b, c, rest @ ..] = self.rest else { return None };

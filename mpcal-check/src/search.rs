@@ -29,6 +29,14 @@ pub enum Error {
         /// Why not.
         error: io::Error,
     },
+    /// The states cannot be written to the file that was named for them.
+    #[error("cannot write the states to {}: {error}", file.display())]
+    Dump {
+        /// The file.
+        file: PathBuf,
+        /// Why not.
+        error: io::Error,
+    },
     /// Something is wrong, but the way there cannot be found again.
     #[error("something is wrong, but no way leads there: the file that the search went on from is damaged")]
     Lost,
@@ -73,11 +81,13 @@ pub struct Search {
     pub keep: Option<Keep>,
     /// What happens with states that do not fit into memory. Default: nothing, the system ends the search.
     pub spill: Option<Spill>,
+    /// Where a search level by level writes each state that it explores, in the format of TLC. Default: nowhere.
+    pub dump: Option<PathBuf>,
 }
 
 impl Default for Search {
     fn default() -> Self {
-        Self { threads: 1, limits: Limits::default(), way: Way::BreadthFirst, keep: None, spill: None }
+        Self { threads: 1, limits: Limits::default(), way: Way::BreadthFirst, keep: None, spill: None, dump: None }
     }
 }
 

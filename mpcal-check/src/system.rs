@@ -107,6 +107,11 @@ pub trait Worker {
     /// The components of a state, with names and values.
     fn components(&self, state: &Row) -> Vec<Component>;
 
+    /// The same as TLC has them, if the system knows that: a variable of processes is a function of their identifiers.
+    fn variables(&self, state: &Row) -> Vec<Component> {
+        self.components(state)
+    }
+
     /// How often each label was taken, by archetype.
     fn taken(&self) -> Vec<(String, String, u64)>;
 }

@@ -240,10 +240,8 @@ impl Visited {
     /// The ways to a state from an initial one, both included. It was found on one of them; there is hardly ever another, which
     /// the few bits that are kept of a key cannot tell from it.
     pub(crate) fn ways_to(&self, state: Key) -> io::Result<Vec<Vec<Found>>> {
-        let last = self
-            .within([(state.bits() >> 64) as u64; 2].into())?
-            .into_iter()
-            .filter(|found| found.is(Found::new(state, None)));
+        let last =
+            self.within([state.start(); 2].into())?.into_iter().filter(|found| found.is(Found::new(state, None)));
         let (mut open, mut ways): (Vec<_>, _) = (last.map(|found| vec![found]).collect(), Vec::new());
         while let Some(way) = open.pop().filter(|_| ways.len() < MOST_WAYS) {
             match way.last().and_then(|first| first.before()) {

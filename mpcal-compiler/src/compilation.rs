@@ -34,6 +34,8 @@ pub struct Options {
     pub rules: Rules,
     /// Operators that the running system asserts, where a process can tell.
     pub invariants: Vec<String>,
+    /// Compile `C <- Op` of the configuration in, so that `Constants::checked` needs nothing from a program.
+    pub closed: bool,
     /// Infer nothing: every type is `Value`.
     pub untyped: bool,
     /// Emit Rust as directly as possible.
@@ -260,6 +262,7 @@ impl Compilation {
     pub fn specialized(&self) -> Option<&Trees> {
         let find = |out: &mut Diagnostics| {
             let Trees { mut model, mut normal } = self.asserted(out)?;
+            model.is_closed = self.options.closed;
             specialize::specialize(&mut model, &mut normal);
             Some(Trees { model, normal })
         };

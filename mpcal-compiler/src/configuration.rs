@@ -98,7 +98,7 @@ const SECTIONS: &[&str] = &[
 
 impl Configuration {
     /// What it asks of a model: the operators, and where it names them. What only TLC can answer is an error, and so is
-    /// what could not be read: it may ask for more. What makes no difference to an answer is left out with a warning.
+    /// what could not be read: it may ask for more.
     pub(crate) fn questions(&self, out: &mut Diagnostics) -> Vec<(Role, Symbol, Span)> {
         let mut questions = Vec::new();
         if let Some(cut) = self.cut {
@@ -115,18 +115,11 @@ impl Configuration {
                 "ACTION_CONSTRAINT" | "ACTION_CONSTRAINTS" => Role::ActionConstraint,
                 "VIEW" => Role::View,
                 "SYMMETRY" => Role::Symmetry,
+                "ALIAS" => Role::Alias,
                 "SPECIFICATION" => Role::Specification,
                 "INIT" => Role::Init,
                 "NEXT" => Role::Next,
                 "CHECK_DEADLOCK" | "_PERIODIC" | "_RL_REWARD" => continue,
-                // What is found is the same without it.
-                "ALIAS" => {
-                    out.push(
-                        Diagnostic::warning("configuration", *span, "`ALIAS` is left out")
-                            .because("states are shown as they are"),
-                    );
-                    continue;
-                }
                 section => {
                     out.push(
                         Diagnostic::error("configuration", *span, format!("`{section}` is not supported"))

@@ -1,12 +1,15 @@
 //! Runs the normal form of a model over dynamic values: what both back ends must agree with.
 //!
 //! In: a model in normal form, with values for its constants. Out: every state that can be reached.
-//! Nothing here is fast; it is short, and follows the meaning of the language word by word.
+//! It follows the meaning of the language word by word; the checker makes it fast by asking each question once.
 
+mod bounds;
+mod branches;
 mod builtins;
 mod coverage;
 mod evaluate;
 mod explain;
+mod generated;
 mod judge;
 mod kept;
 mod membership;
@@ -18,10 +21,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use mpcal_values::Value;
 
+pub use self::branches::{Arm, Branch};
 pub use self::coverage::Coverage;
 pub use self::evaluate::Fault;
 pub use self::explain::Effects;
-pub use self::judge::{Asked, Judged, Predicate, Seen};
+pub use self::judge::{Asked, Judged, Part, Predicate, Seen};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Ran, Way};
 pub use crate::ast::Fairness;

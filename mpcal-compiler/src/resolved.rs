@@ -101,6 +101,8 @@ pub struct Model {
     pub questions: Option<Questions>,
     /// Operators that TLC is run with in the places of standard ones: `Nat <- Small`.
     pub replaced: HashMap<&'static str, OperatorId>,
+    /// Whether the operators that TLC is run with also take the places of constants, which a program otherwise supplies.
+    pub is_closed: bool,
     /// Types that the author wrote down.
     pub annotations: Annotations,
     /// The instance of a standard module through which an expression names its operator.

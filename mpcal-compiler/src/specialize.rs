@@ -180,6 +180,13 @@ impl Specializer<'_> {
                 e.kind = ExprKind::Call(*by, std::mem::take(args));
             }
         }
+        if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
+            if let Some(by) = self.model.constants[id.index()].replaced.filter(|_| self.model.is_closed) {
+                let args =
+                    if let ExprKind::CallConstant(_, args) = &mut e.kind { std::mem::take(args) } else { Vec::new() };
+                e.kind = ExprKind::Call(by, args);
+            }
+        }
         if let ExprKind::Let(definitions, _) = &mut e.kind {
             definitions.retain(|d| !d.is_instance());
             let names: HashSet<_> = definitions.iter().map(|d| d.bound).collect();

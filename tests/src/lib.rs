@@ -1,6 +1,7 @@
 //! What tests across the crates share: the command, fixtures, and the tools of TLA+.
 
 pub mod answers;
+pub mod checkers;
 pub mod courier;
 pub mod document;
 pub mod expressions;
@@ -124,8 +125,6 @@ pub struct Tools {
     jar: PathBuf,
     /// Has Java take their classes from an archive: it starts in half the time.
     classes: Vec<String>,
-    /// It matters how long TLC takes.
-    is_measured: bool,
 }
 
 impl Tools {
@@ -144,13 +143,7 @@ impl Tools {
         let options =
             |archive: PathBuf| vec!["-Xlog:disable".to_owned(), format!("-XX:SharedArchiveFile={}", archive.display())];
         let classes = archive_of(&jar).map(options).unwrap_or_default();
-        Some(Self { jar, classes, is_measured: false })
-    }
-
-    /// The same, with TLC as fast as it can be in long runs, and asked again where its answer is known.
-    #[must_use]
-    pub fn measured(self) -> Self {
-        Self { is_measured: true, ..self }
+        Some(Self { jar, classes })
     }
 
     fn java(&self, directory: &Path, arguments: &[&str]) -> String {
@@ -161,10 +154,7 @@ impl Tools {
             take_out_deadlock(&directory.join(arguments[at + 1]));
         }
         // What takes seconds does not gain from being compiled well.
-        let speed: &[&str] = match self.is_measured {
-            true => &["-XX:+UseParallelGC"],
-            false => &["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"],
-        };
+        let speed = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
         let output = Command::new("java")
             .arg(format!("-Djava.io.tmpdir={}", temporary.path().display()))
             .args(library().map(|path| format!("-DTLA-Library={path}")))
@@ -342,7 +332,7 @@ impl Tools {
         let workers = workers.to_string();
         let options = ["tlc2.TLC", "-deadlock", "-workers", &workers, "-config"];
         let answer = Answer::place(&self.jar, directory, file, config, &options);
-        if let Some(known) = answer.known().filter(|_| !self.is_measured) {
+        if let Some(known) = answer.known() {
             return known;
         }
         let (start, stop) = (Instant::now(), format!("-Dtlc2.TLC.stopAfter={seconds}"));

@@ -163,6 +163,11 @@ impl<'t> Reader<'t> {
         };
         let (atom, rest) = self.rest.split_at(end);
         self.rest = rest;
+        if let Some((from, to)) = atom.split_once("..") {
+            let mut items: Vec<_> = (from.parse::<i64>().ok()?..=to.parse().ok()?).map(|n| n.to_string()).collect();
+            items.sort();
+            return Some(format!("{{{}}}", items.join(",")));
+        }
         (!atom.is_empty()).then(|| atom.to_owned())
     }
 }
@@ -176,6 +181,7 @@ mod tests {
         for (value, expected) in [
             ("<<1, {\"b\", \"a\"}>>", "<<1,{\"a\",\"b\"}>>"),
             ("[ pc |-> \"two\",\n   a |-> -1 ]", "[a|->-1,pc|->\"two\"]"),
+            ("<<9..10, 1..0>>", "<<{10,9},{}>>"),
             ("(b :> 1 @@ a :> {})", "(a:>{}@@b:>1)"),
             ("\"a \\\" b\"", "\"a \\\" b\""),
         ] {

@@ -148,7 +148,7 @@ fn state_counts(one: &States, two: &States) -> String {
 }
 
 /// How TLC ended, in a word that does not depend on names of the translation.
-fn outcome(said: &str) -> &'static str {
+pub(crate) fn outcome(said: &str) -> &'static str {
     // TLC says that there is no error, too, when its time is up.
     if said.contains("states left on queue") && !said.contains(" 0 states left on queue") && !said.contains("Error:") {
         return "unfinished";
@@ -156,7 +156,7 @@ fn outcome(said: &str) -> &'static str {
     let known = [
         ("No error has been found", "none"),
         ("is violated", "invariant"),
-        ("Temporal properties were violated", "property"),
+        ("Error: Temporal propert", "property"),
         ("The first argument of Assert evaluated to FALSE", "assertion"),
         ("Deadlock reached", "deadlock"),
         ("TLC threw an unexpected exception", "evaluation"),

@@ -4,6 +4,7 @@ mod bless;
 mod ci;
 mod cluster;
 mod compare_etcd;
+mod compare_tlc;
 mod examples;
 mod fuzz;
 mod mutants;
@@ -54,6 +55,10 @@ enum Task {
     /// `cargo xtask mutants mailbox "is not flushed"` tries those with one of these in their name or file. Needs `timeout`,
     /// which is part of GNU coreutils.
     Mutants(mutants::Mutants),
+    /// Measure `mpcal-build verify`, interpreted and compiled, and TLC in turn, and print states per second
+    ///
+    /// Needs Java. PGO_CHECKOUT names a checkout of PGo, to add four of its models. The first run compiles for some minutes.
+    CompareTlc(compare_tlc::Arguments),
     /// Make the pictures in the README anew: a counterexample, and the latencies of raftkv on this machine
     Pictures,
     /// Measure raftkv and etcd in turn, three servers of each on this machine, and print how they compare
@@ -69,6 +74,7 @@ fn main() -> ExitCode {
         Task::Examples { only } => examples::measure(&only),
         Task::Fuzz(fuzz) => fuzz.run(),
         Task::Mutants(mutants) => mutants.run(),
+        Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
         Task::Pictures => pictures::make(),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
     };

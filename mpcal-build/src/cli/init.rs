@@ -37,13 +37,19 @@ const BUILD: &str = "fn main() {\n    mpcal_build::build(\"counter.tla\");\n}\n"
 const CRATES: [&str; 2] = ["mpcal-runtime", "mpcal-build"];
 
 /// Where this command was built: the checkout, if it is there still.
-const BUILT_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+pub(super) const BUILT_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 /// Why there is no crate: what is at fault, how, and what to do.
-struct Refusal {
+pub(super) struct Refusal {
     path: PathBuf,
     message: String,
     help: Option<String>,
+}
+
+impl Refusal {
+    pub(super) fn report(&self, format: MessageFormat) -> Exit {
+        report::refuse(format, Some(&self.path), &self.message, self.help.as_deref())
+    }
 }
 
 impl Init {
@@ -54,7 +60,7 @@ impl Init {
                 let next = format!("made {made}; next: cd {made} && mpcal-build verify {verify}, then cargo run\n");
                 print(&next, format).err().unwrap_or(Exit::Fine)
             }
-            Err(r) => report::refuse(format, Some(&r.path), &r.message, r.help.as_deref()),
+            Err(refusal) => refusal.report(format),
         }
     }
 
@@ -86,7 +92,7 @@ impl Init {
     }
 }
 
-fn refusal(path: &Path, message: impl Into<String>) -> Refusal {
+pub(super) fn refusal(path: &Path, message: impl Into<String>) -> Refusal {
     Refusal { path: path.to_owned(), message: message.into(), help: None }
 }
 
@@ -108,7 +114,7 @@ fn crate_name(directory: &Path) -> Result<&str, Refusal> {
 }
 
 /// The checkout that was named, or else the one that the command was built from.
-fn checkout(named: Option<&Path>, built_in: &Path) -> Result<PathBuf, Refusal> {
+pub(super) fn checkout(named: Option<&Path>, built_in: &Path) -> Result<PathBuf, Refusal> {
     let lacks = |root: &Path| CRATES.into_iter().find(|c| !root.join(c).join("Cargo.toml").is_file());
     match (named, lacks(named.unwrap_or(built_in))) {
         (Some(root), Some(missing)) => Err(Refusal {
@@ -116,7 +122,7 @@ fn checkout(named: Option<&Path>, built_in: &Path) -> Result<PathBuf, Refusal> {
             ..refusal(root, format!("there is no crate `{missing}` in it"))
         }),
         (None, Some(_)) => Err(Refusal {
-            help: Some("get a checkout of mpcal and say where it is: `mpcal-build init … --mpcal DIR`".to_owned()),
+            help: Some("get a checkout of mpcal and say where it is with `--mpcal DIR`".to_owned()),
             ..refusal(built_in, "the checkout that this command was built from is gone, and no registry has its crates")
         }),
         (_, None) => {

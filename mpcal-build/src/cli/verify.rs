@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use mpcal_check::{check, Interpreted, Keep, Limits, Progress, Report, Search, Spill, Verdict, Walks, Way};
+use mpcal_check::{Interpreted, Keep, Limits, Progress, Report, Search, Spill, Verdict, Walks, Way};
 use serde_json::json;
 
+use super::compiled::{self, Linked};
 use super::files::print;
 use super::{graph, itf, replay, report, Exit, MessageFormat};
 use crate::Config;
@@ -18,6 +19,7 @@ use crate::Config;
 Examples:
   mpcal-build verify lock.tla                       with the constants, invariants and properties of lock.cfg
   mpcal-build verify --config small.cfg lock.tla
+  mpcal-build verify --compiled lock.tla            the generated Rust takes the steps
   mpcal-build verify --max-time 1min lock.tla       as far as a minute takes it
   mpcal-build verify --memory 8GB lock.tla          with files for the states that do not fit
   mpcal-build verify --simulate lock.tla            random walks, where there are too many states
@@ -32,6 +34,13 @@ json`, standard error also tells how far it is.")]
 pub(super) struct Verify {
     /// The model.
     file: PathBuf,
+    /// Explore the generated Rust instead of interpreting the model. Cargo builds it first: for minutes the first time, then
+    /// only when the model has changed.
+    #[arg(long)]
+    compiled: bool,
+    /// A checkout with the mpcal crates; otherwise the one that this command was built from.
+    #[arg(long, value_name = "DIR", requires = "compiled")]
+    mpcal: Option<PathBuf>,
     /// How many threads explore; by default as many as there are processors.
     #[arg(long, value_name = "N")]
     threads: Option<usize>,
@@ -60,6 +69,12 @@ pub(super) struct Verify {
     /// Say how often each label was taken, and how likely it is that a state was missed.
     #[arg(long)]
     coverage: bool,
+    /// Count the branches of `if`, `while` and `either` as well as labels. The search is several times slower.
+    #[arg(long, conflicts_with_all = ["compiled", "checkpoint"])]
+    branches: bool,
+    /// Write every distinct state to a file, as TLC's `-dump` does.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["simulate", "depth_first", "resume"])]
+    dump: Option<PathBuf>,
     /// Write the counterexample, if there is one, to a file in the Informal Trace Format.
     #[arg(long, value_name = "FILE")]
     itf: Option<PathBuf>,
@@ -85,11 +100,46 @@ pub(super) struct Verify {
 }
 
 impl Verify {
-    pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.verify(config, format).unwrap_or_else(|e| e)
+    pub(super) fn run(self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
+        if !self.compiled {
+            return self.verify(config, None, format).unwrap_or_else(|e| e);
+        }
+        let rust = match self.rust(config, format) {
+            Ok(rust) => rust,
+            Err(exit) => return exit,
+        };
+        match linked {
+            Some(linked) if linked.rust == rust => {
+                return self.verify(config, Some(linked), format).unwrap_or_else(|e| e)
+            }
+            Some(_) => {
+                let message =
+                    "the model has changed while it was compiled, or the checkout since this command was installed";
+                let help = "try again; after an update of the checkout, run `cargo install --path mpcal-build` there";
+                return report::refuse(format, Some(&self.file), message, Some(help));
+            }
+            None => {}
+        }
+        let files = [&*self.file, config.configuration.as_deref().unwrap_or(&self.file)];
+        let program = compiled::build(&rust, files, self.mpcal.as_deref(), format);
+        program.and_then(|program| compiled::hand_over(&program)).unwrap_or_else(|refusal| refusal.report(format))
     }
 
-    fn verify(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+    /// The Rust of the model, if the model can be explored: nobody should wait for cargo to hear that it cannot.
+    fn rust(&self, config: &Config, format: MessageFormat) -> Result<String, Exit> {
+        let mut config = config.clone();
+        config.closed = true;
+        let compilation = config.compilation(&self.file).map_err(|error| report::unreadable(format, &error))?;
+        let Some(rust) = compilation.asked().and(compilation.rust()).filter(|_| !compilation.has_errors()) else {
+            report::show(compilation.sources(), &compilation.diagnostics(), format);
+            return Err(Exit::Fault);
+        };
+        let explorable = mpcal_compiler::with_stack(|| Interpreted::new(&compilation).map(drop));
+        explorable.map_err(|why| report::at_fault(format, &self.file, &why))?;
+        Ok(rust.to_owned())
+    }
+
+    fn verify(&self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Result<Exit, Exit> {
         let compilation = report::ask(config, &self.file, format, |c| c.asked().is_some())?;
         let refuse = |message: String| report::at_fault(format, &self.file, &message);
         let deadlock = compilation.configuration().and_then(|c| c.check_deadlock) != Some(false);
@@ -110,9 +160,15 @@ impl Verify {
         });
         interrupted.map_err(|error| refuse(error.to_string()))?;
         let found = mpcal_compiler::with_stack(|| {
-            let system = Interpreted::new(&compilation)?;
-            let found = check(&system, system.properties(), &search, &|progress| tell(progress, format))
-                .map_err(|error| error.to_string());
+            let system = match linked {
+                Some(linked) => {
+                    Interpreted::with_code(&compilation, (linked.code)().map_err(|error| error.to_string())?)?
+                }
+                None => Interpreted::new(&compilation)?,
+            };
+            // A test needs the states as they are.
+            let system = system.alias(self.test.is_none()).count_branches(self.branches);
+            let found = system.check(&search, &|progress| tell(progress, format)).map_err(|error| error.to_string());
             end_progress();
             let found = found?;
             let dot = self.graph.as_ref().map(|_| match graph::dot(&system) {
@@ -155,7 +211,7 @@ impl Verify {
     /// What there is to know besides, where it is asked for.
     fn summary(&self, report: &Report) -> String {
         let mut text = String::new();
-        if self.coverage {
+        if self.coverage || self.branches {
             for (archetype, label, count) in &report.taken {
                 text += &format!("{count:>12} {archetype} {label}\n");
             }
@@ -188,6 +244,7 @@ impl Verify {
                 interrupt: Some(&INTERRUPTED),
             },
             spill: self.memory.map(|memory| Spill { memory: memory.as_u64(), directory: self.directory() }),
+            dump: self.dump.clone(),
             keep: self.checkpoint.clone().map(|file| Keep { file, resume: self.resume }),
             way: match self.depth_first {
                 Some(bound) => Way::DepthFirst(bound),

@@ -11,6 +11,8 @@ use mpcal_runtime::{Archetype, Fairness, Model, Outcome, Section, Spawn, Stepper
 use parking_lot::Mutex;
 
 use crate::interner::Interner;
+#[cfg(feature = "interpret")]
+use crate::interner::Table;
 use crate::system::{Component, Held, Row};
 
 /// The values of each component, by its place among variables or processes; all threads have the same.
@@ -57,6 +59,15 @@ impl Components {
         self.variables.len() + self.processes.len()
     }
 
+    /// The values of each component.
+    #[cfg(feature = "interpret")]
+    pub(super) fn tables(&self) -> impl Iterator<Item = &dyn Table> {
+        self.variables
+            .iter()
+            .map(|variable| variable.table())
+            .chain(self.processes.iter().map(|process| process.table()))
+    }
+
     /// The state that they are in.
     pub(super) fn row(&mut self) -> Vec<u32> {
         let variables = self.variables.iter_mut().map(|variable| variable.number());
@@ -80,7 +91,8 @@ impl Components {
             }
         }
         shown.extend(self.processes.iter().zip(processes).map(|(process, state)| {
-            let (label, variables) = process.show(*state);
+            let label = process.label_of(*state).to_owned();
+            let variables = process.variables_of(*state).into_iter().map(|(name, value)| (name.to_owned(), value));
             let id = process.id();
             let passed = own.iter().filter(|(of, _)| **of == id).map(|(_, variable)| variable.clone());
             Component { name: process.name(), value: Held::Process(label, passed.chain(variables).collect()) }
@@ -102,6 +114,8 @@ pub(super) trait Variable: Send {
     /// The instance of a process that has it for itself.
     fn instance(&self) -> Option<&Value>;
     fn show(&self, value: u32) -> Value;
+    #[cfg(feature = "interpret")]
+    fn table(&self) -> &dyn Table;
 }
 
 struct Cell<T: Data> {
@@ -144,6 +158,11 @@ impl<T: Data> Variable for Cell<T> {
     fn show(&self, value: u32) -> Value {
         self.values.value(value).to_value()
     }
+
+    #[cfg(feature = "interpret")]
+    fn table(&self) -> &dyn Table {
+        &*self.values
+    }
 }
 
 struct Variables<'t> {
@@ -177,8 +196,9 @@ pub(super) trait Process: Send {
     fn labels(&self) -> &'static [&'static str];
     /// How fair the next step is.
     fn fairness_of(&self, state: u32) -> Fairness;
-    /// Its label and its variables.
-    fn show(&self, state: u32) -> (String, Vec<(String, Value)>);
+    fn variables_of(&self, state: u32) -> Vec<(&'static str, Value)>;
+    #[cfg(feature = "interpret")]
+    fn table(&self) -> &dyn Table;
 }
 
 struct Steps<A: Archetype> {
@@ -258,9 +278,12 @@ impl<A: Archetype> Process for Steps<A> {
         A::fairness_of(self.states.value(state), self.fairness)
     }
 
-    fn show(&self, state: u32) -> (String, Vec<(String, Value)>) {
-        let state = self.states.value(state);
-        let variables = A::variables_of(state).into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-        (A::label_of(state).to_owned(), variables)
+    fn variables_of(&self, state: u32) -> Vec<(&'static str, Value)> {
+        A::variables_of(self.states.value(state))
+    }
+
+    #[cfg(feature = "interpret")]
+    fn table(&self) -> &dyn Table {
+        &*self.states
     }
 }

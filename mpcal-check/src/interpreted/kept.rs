@@ -5,19 +5,24 @@ use mpcal_values::Value;
 use super::Shared;
 use crate::key::Key;
 
-/// The hash of the model, and the values of each component, by their numbers.
-type Kept = ([u32; 3], Vec<Vec<Value>>);
+/// The hash of the model, and the values of each component, by their numbers: those of the interpreter, and those of
+/// generated code if that takes the steps.
+type Kept = ([u32; 3], Vec<Vec<Value>>, Option<Vec<Vec<u8>>>);
 
 pub(super) fn keep(shared: &Shared) -> Option<Vec<u8>> {
     let globals = shared.globals.iter().map(|values| values.all().cloned().collect());
     let processes = shared.processes.iter().map(|states| states.all().map(|process| process.to_value()).collect());
-    let kept: Kept = (model(shared), globals.chain(processes).collect());
+    let typed = match &shared.code {
+        Some(code) => Some((code.machine)().ok()?.keep()?),
+        None => None,
+    };
+    let kept: Kept = (model(shared), globals.chain(processes).collect(), typed);
     postcard::to_allocvec(&kept).ok()
 }
 
 pub(super) fn recall(shared: &Shared, kept: &[u8], greatest: &[u32]) -> Result<(), String> {
     let unlike = || "it is of another model, or of another configuration".to_owned();
-    let (of, values): Kept = postcard::from_bytes(kept).map_err(|_| unlike())?;
+    let (of, values, typed): Kept = postcard::from_bytes(kept).map_err(|_| unlike())?;
     let (globals, processes) = (&shared.globals, &shared.processes);
     if of != model(shared) || values.len() != globals.len() + processes.len() {
         return Err(unlike());
@@ -33,7 +38,15 @@ pub(super) fn recall(shared: &Shared, kept: &[u8], greatest: &[u32]) -> Result<(
             }
         }
     }
-    match values.iter().zip(greatest).all(|(values, number)| (*number as usize) < values.len()) {
+    let counts = match (&shared.code, typed) {
+        (None, None) => values.iter().map(Vec::len).collect(),
+        (Some(code), Some(typed)) => {
+            (code.machine)().ok().and_then(|machine| machine.recall(&typed)).ok_or_else(unlike)?
+        }
+        (None, Some(_)) => return Err("that search ran the compiled code".to_owned()),
+        (Some(_), None) => return Err("that search did not run the compiled code".to_owned()),
+    };
+    match counts.iter().zip(greatest).all(|(count, number)| (*number as usize) < *count) {
         true => Ok(()),
         false => Err(unlike()),
     }

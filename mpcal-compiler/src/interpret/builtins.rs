@@ -3,7 +3,8 @@
 use mpcal_values::operators as rt;
 use mpcal_values::{Data, EvalError, Function, Seq, Value};
 
-use super::evaluate::{from_runtime, typed, Bound, Eval, Run};
+use super::bounds::Bound;
+use super::evaluate::{from_runtime, typed, Eval, Run};
 use super::membership::has_parts;
 use crate::operators::{Op, Operator, Runtime};
 use crate::resolved::Expr;

@@ -6,11 +6,12 @@ use std::ops::ControlFlow;
 use mpcal_values::operators as rt;
 use mpcal_values::{Data, EvalError, Function, Set, Value};
 
+use super::bounds::{Bound, Bounds};
+use super::branches::Branch;
 use super::explain::Recorded;
-use super::judge::Seen;
+use super::judge::{Part, Seen};
 use super::program::{nobody, Place, Process, Program};
 use super::section::{Counts, Way};
-use crate::operators::Operator;
 use crate::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Step as PathStep, VariableId};
 use crate::source::Span;
 
@@ -23,25 +24,6 @@ pub struct Fault {
     pub at: Option<Span>,
     /// The statement that uses the mapping macro in which that is.
     pub used_at: Option<Span>,
-}
-
-/// What a bound name stands for.
-#[derive(Clone)]
-pub(super) enum Bound<'r> {
-    /// Nothing: it is not in scope.
-    Unset,
-    /// A value, or why it has none.
-    Value(Eval<Value>),
-    /// A part of the state that is judged.
-    Seen(&'r Value),
-    /// A value that was made of the state that is judged, or of the one after it, with the flag; and what it was made of.
-    OfState(Eval<Value>, bool, &'r Expr),
-    /// A definition of a `LET`, not used so far.
-    Late(&'r Expr),
-    /// An operator of a `LET`, or a `LAMBDA`.
-    Operator(&'r [BoundId], &'r Expr),
-    /// An operator given to an operator.
-    Builtin(&'static Operator),
 }
 
 /// `$variable` and `$value`.
@@ -57,14 +39,20 @@ pub(super) struct Run<'r> {
     pub(super) program: &'r Program,
     globals: Vec<Value>,
     own: Process,
+    /// Whether this path has changed the process.
+    has_moved: bool,
     pub(super) plan: Vec<usize>,
     pub(super) trace: Vec<(usize, usize)>,
     /// By name; what a name stood for comes back when its scope ends.
-    bounds: RefCell<Vec<Bound<'r>>>,
+    bounds: RefCell<Bounds<'r>>,
     pub(super) mapped: Option<Mapped>,
     pub(super) yielded: Option<Eval<Value>>,
     /// Which global variables were looked at or changed.
     touched: Vec<Cell<bool>>,
+    /// Which parts of processes were looked at, where states are judged.
+    pub(super) parts: RefCell<Vec<Part>>,
+    /// The branches that this path has taken, if they are asked for.
+    pub(super) branches: Option<Vec<Branch>>,
     /// How many operators are being evaluated, each inside the one before.
     depth: Cell<usize>,
     /// What is judged, if it is no section that is run: a state, and perhaps the one after it.
@@ -161,9 +149,12 @@ impl<'r> Run<'r> {
             touched: vec![Cell::new(false); globals.len()],
             globals,
             own,
+            has_moved: false,
+            parts: RefCell::default(),
+            branches: None,
             plan: Vec::new(),
             trace: Vec::new(),
-            bounds: RefCell::new(vec![Bound::Unset; program.model.bounds.len()]),
+            bounds: RefCell::new(Bounds::new(program.model.bounds.len())),
             mapped: None,
             yielded: None,
             depth: Cell::default(),
@@ -214,8 +205,12 @@ impl<'r> Run<'r> {
 
     /// Starts again, from the same state.
     pub(super) fn reset(&mut self, globals: &[Value], own: &Process) {
-        self.globals.clone_from_slice(globals);
-        self.own.clone_from(own);
+        for (at, _) in self.old.iter().chain(&self.before) {
+            self.globals[*at as usize].clone_from(&globals[*at as usize]);
+        }
+        if std::mem::take(&mut self.has_moved) {
+            self.own.clone_from(own);
+        }
         self.trace.clear();
         self.old.clone_from(&self.before);
         (self.mapped, self.yielded) = (None, None);
@@ -229,7 +224,7 @@ impl<'r> Run<'r> {
 
     /// What has become of the state.
     pub(super) fn way(&self) -> Way {
-        let globals = self.touched().into_iter().map(|at| (at, self.globals[at as usize].clone())).collect();
+        let globals = self.old.iter().map(|(at, _)| (*at, self.globals[*at as usize].clone())).collect();
         Way { globals, process: self.own.clone() }
     }
 
@@ -238,6 +233,7 @@ impl<'r> Run<'r> {
     }
 
     pub(super) fn process_mut(&mut self) -> &mut Process {
+        self.has_moved = true;
         &mut self.own
     }
 
@@ -279,7 +275,7 @@ impl<'r> Run<'r> {
 
     /// Gives a name a meaning, until another one is given to it; what it stood for.
     pub(super) fn bind(&self, id: BoundId, bound: Bound<'r>) -> Bound<'r> {
-        std::mem::replace(&mut self.bounds.borrow_mut()[id.index()], bound)
+        self.bounds.borrow_mut().replace(id, bound)
     }
 
     /// Does something where a name stands for something.
@@ -299,12 +295,12 @@ impl<'r> Run<'r> {
     }
 
     pub(super) fn bound(&self, id: BoundId) -> Bound<'r> {
-        self.bounds.borrow()[id.index()].clone()
+        self.bounds.borrow().get(id).clone()
     }
 
     /// What a name stands for, if that is a part of the state that is judged.
     pub(super) fn bound_part(&self, id: BoundId) -> Option<&'r Value> {
-        match &self.bounds.borrow()[id.index()] {
+        match self.bounds.borrow().get(id) {
             Bound::Seen(value) => Some(value),
             _ => None,
         }
@@ -379,7 +375,14 @@ impl<'r> Run<'r> {
             }
             ExprKind::Call(id, args) => {
                 let definition = &self.program.model.operators[id.index()];
-                self.apply(&definition.parameters, &definition.body, args)
+                let apply = || self.apply(&definition.parameters, &definition.body, args);
+                match self.program.fixed[id.index()].as_ref().filter(|_| self.counts.is_none()) {
+                    Some(fixed) => match fixed.get() {
+                        Some(value) => Ok(value.clone()),
+                        None => apply().map(|value| fixed.get_or_init(|| value).clone()),
+                    },
+                    None => apply(),
+                }
             }
             ExprKind::CallConstant(id, args) => match self.program.model.constants[id.index()].replaced {
                 Some(by) => {

@@ -4,9 +4,12 @@ use std::ops::ControlFlow;
 
 use mpcal_values::{Seq, Value};
 
-use super::evaluate::{from_runtime, Bound, Eval, Fault, Run};
-use super::program::{Frame, Pc, Place, Process, Program};
-use crate::resolved::{BoundId, Clause, Expr, ExprKind, Formula, Given, Initial, Observation, Role, VariableId};
+use super::bounds::Bound;
+use super::evaluate::{from_runtime, Eval, Fault, Run};
+use super::program::{Frame, Pc, Place, Process, Program, State};
+use crate::resolved::{
+    BoundId, Clause, Expr, ExprKind, Formula, Given, Initial, Observation, Observed, Role, VariableId,
+};
 use crate::symbol::Symbol;
 
 /// A state that is judged.
@@ -16,6 +19,14 @@ pub struct Seen<'s> {
     pub globals: Vec<&'s Value>,
     /// The processes.
     pub processes: Vec<&'s Process>,
+}
+
+impl State {
+    /// The same, to be judged.
+    #[must_use]
+    pub fn seen(&self) -> Seen<'_> {
+        Seen { globals: self.globals.iter().collect(), processes: self.processes.iter().collect() }
+    }
 }
 
 impl Seen<'_> {
@@ -52,6 +63,17 @@ pub struct Judged {
     /// What was looked at: the places of global variables, after these of processes, after these of the same in the state
     /// after; sorted.
     pub touched: Vec<u16>,
+    /// What was looked at in any of these processes.
+    pub parts: Vec<Part>,
+}
+
+/// A part of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Part {
+    /// Its label, and the procedures that it is in with their variables.
+    Control,
+    /// One of its variables.
+    Variable(VariableId),
 }
 
 impl Program {
@@ -152,7 +174,7 @@ impl Program {
     pub fn judge(&self, predicate: &Predicate, state: &Seen<'_>) -> Judged {
         let run = Run::of_states(self, state, None);
         let holds = run.judge(predicate);
-        Judged { holds, touched: run.touched() }
+        Judged { holds, touched: run.touched(), parts: run.parts.take() }
     }
 
     /// What is asked for its value has this one in a state.
@@ -163,6 +185,20 @@ impl Program {
         Run::of_states(self, state, None).eval(self.predicate(asked).ok_or("nothing is asked")?)
     }
 
+    /// The variables of the translation in a state, except `stack`.
+    #[must_use]
+    pub fn translated(&self, state: &Seen<'_>) -> Vec<(&str, Value)> {
+        let run = Run::of_states(self, state, None);
+        let mut all: Vec<_> = self.globals().zip(state.globals.iter().copied().cloned()).collect();
+        for Observed { name, what } in &self.names.observed {
+            let is_variable = !matches!(what, Observation::Identifiers | Observation::Everything);
+            if is_variable && all.iter().all(|(known, _)| *known != &**name) {
+                all.extend(run.observe(*what).map(|value| (&**name, value)));
+            }
+        }
+        all
+    }
+
     /// Whether `[A]_v` is true of a step from a state to another one.
     #[must_use]
     pub fn judge_step(&self, a: &Predicate, v: Option<&Predicate>, now: &Seen<'_>, next: &Seen<'_>) -> Judged {
@@ -171,7 +207,7 @@ impl Program {
             Some(v) if !is_one => from_runtime(run.eval(v)?.equal(&run.after(v)?)),
             _ => Ok(is_one),
         });
-        Judged { holds, touched: run.touched() }
+        Judged { holds, touched: run.touched(), parts: run.parts.take() }
     }
 
     /// Whether the specification allows a step from a state that changes nothing, besides those of the block.
@@ -235,6 +271,13 @@ impl<'r> Run<'r> {
         self.truth(self.program.predicate(predicate).ok_or("nothing is asked")?)
     }
 
+    fn touch_part(&self, part: Part) {
+        let mut parts = self.parts.borrow_mut();
+        if !parts.contains(&part) {
+            parts.push(part);
+        }
+    }
+
     pub(super) fn seen_global(&self, at: u16) -> Eval<&'r Value> {
         let (seen, first) = self.seen().ok_or("there is no state")?;
         let value = seen.globals.get(at as usize).ok_or("there is no state")?;
@@ -250,7 +293,7 @@ impl<'r> Run<'r> {
                 _ => Err("what a property is about must not depend on the state".into()),
             };
         }
-        let (seen, _) = self.seen().ok_or("there is no state")?;
+        let (seen, first) = self.seen().ok_or("there is no state")?;
         let is_uniprocess = self.program.model.processes.iter().any(|p| matches!(p.selves, Initial::None));
         let is_single = match observation {
             Observation::OfProcess(n, _) => !matches!(self.program.model.processes[n].selves, Initial::Element(_)),
@@ -259,6 +302,11 @@ impl<'r> Run<'r> {
                 return Ok(Value::Set(seen.processes.iter().map(|process| process.id.clone()).collect()));
             }
             Observation::Everything => return Ok(self.everything()),
+            Observation::HasEnded => {
+                (seen.globals.len()..seen.width()).for_each(|place| self.touch(first + place));
+                self.touch_part(Part::Control);
+                return Ok(Value::Bool(seen.processes.iter().all(|process| process.has_ended())));
+            }
         };
         let mut own = (0..).zip(&seen.processes).filter(|(_, process)| has(observation, process));
         if is_single {
@@ -273,6 +321,8 @@ impl<'r> Run<'r> {
     fn everything(&self) -> Value {
         let Some((seen, first)) = self.seen() else { return Value::Seq(Seq::new()) };
         (first..first + seen.width()).for_each(|place| self.touch(place));
+        let variables = seen.processes.iter().flat_map(|process| process.locals.keys().copied().map(Part::Variable));
+        variables.chain([Part::Control]).for_each(|part| self.touch_part(part));
         let all = seen.globals.iter().map(|value| (*value).clone());
         Value::Seq(all.chain(seen.processes.iter().map(|process| of_process(process))).collect())
     }
@@ -292,6 +342,7 @@ impl<'r> Run<'r> {
             match (0..).zip(&seen.processes).find(is_it) {
                 Some((at, process)) => {
                     self.touch(first + seen.globals.len() + at);
+                    self.touch_part(Part::Variable(variable));
                     process.locals.get(&variable).ok_or_else(|| "the process has no such variable".into())
                 }
                 None => {
@@ -305,7 +356,13 @@ impl<'r> Run<'r> {
     fn observe_one(&self, observation: Observation, at: usize, process: &Process) -> Eval<Value> {
         let (seen, first) = self.seen().ok_or("there is no state")?;
         self.touch(first + seen.globals.len() + at);
+        self.touch_part(if let Observation::OfProcess(_, id) = observation {
+            Part::Variable(id)
+        } else {
+            Part::Control
+        });
         match observation {
+            Observation::HasEnded => Ok(Value::Bool(process.has_ended())),
             Observation::ProgramCounter => Ok(self.program.program_counter(process)),
             Observation::Identifiers | Observation::Everything => Ok(process.id.clone()),
             Observation::OfProcess(_, variable) => {
@@ -347,6 +404,6 @@ fn has(observation: Observation, process: &Process) -> bool {
     match observation {
         Observation::OfProcess(n, _) => process.of == n,
         Observation::ProgramCounter | Observation::OfProcedure(..) => true,
-        Observation::Identifiers | Observation::Everything => true,
+        Observation::Identifiers | Observation::Everything | Observation::HasEnded => true,
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use mpcal_values::Value;
 
+use super::judge::Part;
 use super::program::{Frame, Pc, Process, Target};
 use crate::resolved::{MappingMacroId, VariableId};
 
@@ -19,6 +20,16 @@ impl Process {
             sequence([number(frame.procedure), of_pc(frame.return_to), of_map(&frame.locals), sequence(refs)])
         });
         sequence([of_pc(self.pc), of_map(&self.locals), of_map(&self.left), sequence(stack)])
+    }
+
+    /// A value that is equal wherever a part of it is; nothing if it has no such part.
+    #[must_use]
+    pub fn part(&self, part: Part) -> Option<Value> {
+        match part {
+            Part::Variable(id) => self.locals.get(&id).cloned(),
+            Part::Control if self.stack.is_empty() && self.left.is_empty() => Some(of_pc(self.pc)),
+            Part::Control => Some(Self { locals: BTreeMap::new(), ..self.clone() }.to_value()),
+        }
     }
 
     /// The same process where it was what a value says; nothing if the value says nothing of a process.

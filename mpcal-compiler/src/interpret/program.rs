@@ -1,6 +1,7 @@
 //! A model that can be run: its trees, and values for its constants.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::OnceLock;
 
 use mpcal_values::Value;
 
@@ -9,7 +10,7 @@ use crate::ast::Fairness;
 use crate::compilation::{Asked, Compilation};
 use crate::normal::{Body, End, Normal, Section};
 use crate::pluscal::Names;
-use crate::resolved::{ExprKind, Initial, MappingMacroId, Model, Observation, Specification, Steps, VariableId};
+use crate::resolved::{Expr, ExprKind, Initial, MappingMacroId, Model, Observation, Specification, Steps, VariableId};
 use crate::symbol::Symbol;
 
 /// A model that can be run.
@@ -18,6 +19,8 @@ pub struct Program {
     pub(super) model: Model,
     pub(super) normal: Normal,
     pub(super) constants: Vec<Value>,
+    /// The values of the operators that have the same one everywhere, once they are known.
+    pub(super) fixed: Vec<Option<OnceLock<Value>>>,
     /// Where each variable lives.
     places: Vec<Place>,
     /// What the translation calls what questions mention.
@@ -142,7 +145,7 @@ impl Program {
         for (variable, observation) in model.questions.iter().flat_map(|questions| &questions.observed) {
             places[variable.index()] = Place::Observed(*observation);
         }
-        Ok(Self { model, normal, constants, places, names: Names::default() })
+        Ok(Self { fixed: fixed(&model), model, normal, constants, places, names: Names::default() })
     }
 
     /// A model with what its configuration asks of it, with the values that this gives to constants.
@@ -188,9 +191,13 @@ impl Program {
         &self.model.archetypes[self.model.processes[process.of].archetype.index()].name
     }
 
-    /// The label that a process is at; `Done` at the end.
     /// The labels that a process can be at, those of procedures last.
     pub fn labels(&self, process: &Process) -> impl Iterator<Item = &str> {
+        self.sections(process).map(|section| &*section.label)
+    }
+
+    /// The sections that a process can be at.
+    pub(super) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> {
         let own = &self.normal.archetypes[self.model.processes[process.of].archetype.index()];
         let (mut bodies, mut called) = (vec![own], BTreeSet::new());
         let mut at = 0;
@@ -206,7 +213,7 @@ impl Program {
             }
             at += 1;
         }
-        bodies.into_iter().flat_map(|body| &body.sections).map(|section| &*section.label)
+        bodies.into_iter().flat_map(|body| &body.sections)
     }
 
     /// The variables of a process and of the procedures that it is in.
@@ -322,7 +329,7 @@ impl Program {
     fn spread_value(
         &self,
         states: Vec<State>,
-        e: &crate::resolved::Expr,
+        e: &Expr,
         at: usize,
         parameter: VariableId,
     ) -> Result<Vec<State>, Fault> {
@@ -359,6 +366,29 @@ impl Program {
             }
         }
         Ok(all)
+    }
+}
+
+/// Room for the value of each operator that has no parameters and depends on no state.
+fn fixed(model: &Model) -> Vec<Option<OnceLock<Value>>> {
+    let mut varies = vec![false; model.operators.len()];
+    loop {
+        let mut is_variable = |e: &Expr| match &e.kind {
+            ExprKind::Variable(_) | ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue => true,
+            ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => varies[id.index()],
+            ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => {
+                model.constants[id.index()].replaced.is_some_and(|by| varies[by.index()])
+            }
+            _ => false,
+        };
+        let next: Vec<_> = model.operators.iter().map(|operator| operator.body.any(&mut is_variable)).collect();
+        if next == varies {
+            let all = model.operators.iter().zip(varies);
+            return all
+                .map(|(operator, varies)| (operator.parameters.is_empty() && !varies).then(OnceLock::new))
+                .collect();
+        }
+        varies = next;
     }
 }
 

@@ -6,7 +6,9 @@ use std::ops::ControlFlow;
 
 use mpcal_values::Value;
 
-use super::evaluate::{index, replaced, Bound, Eval, Fault, Mapped, Run};
+use super::bounds::Bound;
+use super::branches::Branch;
+use super::evaluate::{index, replaced, Eval, Fault, Mapped, Run};
 use super::explain::Recorded;
 use super::program::{Frame, Pc, Place, Process, Program, State, Target};
 use crate::normal::{Block, End, Jump, Step};
@@ -28,7 +30,7 @@ pub struct Ran {
 /// A step.
 #[derive(Debug)]
 pub struct Way {
-    /// The global variables that it has touched, with their values after it.
+    /// The global variables that it has assigned, with their values after it.
     pub globals: Vec<(u16, Value)>,
     /// The process after it.
     pub process: Process,
@@ -172,7 +174,7 @@ impl<'r> Run<'r> {
         Ok(chosen)
     }
 
-    fn block(&mut self, block: &'r Block) -> Result<(), Stop> {
+    pub(super) fn block(&mut self, block: &'r Block) -> Result<(), Stop> {
         self.steps(&block.steps)?;
         match &block.end {
             End::Goto(jump) => {
@@ -181,14 +183,13 @@ impl<'r> Run<'r> {
                 Ok(())
             }
             End::If(c, a, b) => {
-                if self.truth(c)? {
-                    self.block(a)
-                } else {
-                    self.block(b)
-                }
+                let holds = self.truth(c)?;
+                self.take(|| Branch::of_if(c, holds));
+                self.block(if holds { a } else { b })
             }
             End::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
+                self.take(|| Branch::of_blocks(arms, chosen));
                 self.block(&arms[chosen])
             }
             End::Return => {
@@ -359,11 +360,13 @@ impl<'r> Run<'r> {
             }
             Step::Print(e) => drop(self.eval(e)?),
             Step::If(c, a, b) => {
-                let list = if self.truth(c)? { a } else { b };
-                self.steps(list)?;
+                let holds = self.truth(c)?;
+                self.take(|| Branch::of_if(c, holds));
+                self.steps(if holds { a } else { b })?;
             }
             Step::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
+                self.take(|| Branch::of_steps(arms, chosen));
                 self.steps(&arms[chosen])?;
             }
         }

@@ -9,8 +9,8 @@ use crate::ast::{self, ExprKind as A, Name, Quantifier};
 use crate::diagnostic::Diagnostic;
 use crate::operators::Op;
 use crate::resolved::{
-    Clause, Expr, ExprKind, Formula, Given, Observed, OperatorId, Question, Questions, Role, Specification,
-    VariableKind,
+    Clause, Expr, ExprKind, Formula, Given, Observation, Observed, OperatorId, Question, Questions, Role,
+    Specification, VariableKind,
 };
 use crate::source::Span;
 use crate::symbol::Symbol;
@@ -66,12 +66,24 @@ impl<'a> Resolver<'a, '_> {
                     self.out.push(Diagnostic::error("configuration", *at, message).help(help));
                     continue;
                 }
+                Role::Property if is_of_translation("Termination") => {
+                    let has_ended = self.new_variable(&Name { text: *name, span: *at }, VariableKind::Local);
+                    observed.push((has_ended, Observation::HasEnded));
+                    let formula = Formula::Eventually(self.node(ExprKind::Variable(has_ended), *at));
+                    all.push(Question {
+                        name: *name,
+                        role: *role,
+                        clauses: vec![Clause { given: Vec::new(), formula }],
+                    });
+                    continue;
+                }
                 Role::Invariant
                 | Role::Property
                 | Role::Constraint
                 | Role::ActionConstraint
                 | Role::View
-                | Role::Symmetry => {}
+                | Role::Symmetry
+                | Role::Alias => {}
             }
             let clauses = self.question(*role, name, *at);
             all.push(Question { name: *name, role: *role, clauses });

@@ -21,6 +21,8 @@ pub enum Observation {
     Identifiers,
     /// `vars`
     Everything,
+    /// What `Termination` waits for: that every process has ended.
+    HasEnded,
     /// A variable of the processes of an entry of [`Model::processes`].
     OfProcess(usize, VariableId),
     /// A parameter or variable of a procedure as it is copied for some callers: the number of the copy.
@@ -111,6 +113,8 @@ pub enum Role {
     View,
     /// `SYMMETRY`: as well.
     Symmetry,
+    /// `ALIAS`: as well.
+    Alias,
     /// `SPECIFICATION`, where it is not that of the translation.
     Specification,
     /// `INIT`: that of the translation, without fairness.

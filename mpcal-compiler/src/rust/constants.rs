@@ -14,7 +14,9 @@ impl Emitter<'_> {
         let check = self.assumptions();
         // A model value has a name already.
         let free = |n: &usize| self.model.constant_tag(ConstantId(*n as u32)).is_none();
-        let plain: Vec<_> = self.model.constants.iter().enumerate().filter(|(n, _)| free(n)).collect();
+        let is_replaced = |c: &Constant| self.model.is_closed && c.replaced.is_some();
+        let plain: Vec<_> =
+            self.model.constants.iter().enumerate().filter(|(n, c)| free(n) && !is_replaced(c)).collect();
         let names = names_of(self, &plain);
         let checked = self.checked(&plain, &names);
         let types: Vec<_> = plain

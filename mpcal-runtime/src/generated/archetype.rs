@@ -12,6 +12,15 @@ macro_rules! __archetype {
         $($label:ident $(= $label_text:literal)? => $function:ident),*
     } $(, $local:ident is local)* $(; strong $($strong:ident),+)? $(; unfair $($unfair:ident),+)?
     $(; calls { $($frame:ident $(= $frame_text:literal)? { $($own:ident $(= $own_text:literal)?),* }),* })?) => {
+        impl Label {
+            fn spelt(self) -> &'static str {
+                match self {
+                    $(Label::$label => $crate::__archetype!(@spelt $function $($label_text)?),)*
+                    Label::Done => "Done",
+                }
+            }
+        }
+
         impl $crate::generated::Archetype for $name {
             type State = State;
 
@@ -24,10 +33,7 @@ macro_rules! __archetype {
             }
 
             fn label_of(state: &State) -> &'static str {
-                match state.label {
-                    $(Label::$label => $crate::__archetype!(@spelt $function $($label_text)?),)*
-                    Label::Done => "Done",
-                }
+                state.label.spelt()
             }
 
             fn labels() -> &'static [&'static str] {
@@ -56,6 +62,7 @@ macro_rules! __archetype {
                     let frames = state.stack.iter().rev().map(|frame| match frame {
                         $(Frame::$frame(frame) => $crate::generated::Value::record([
                             ("procedure", $crate::generated::text($crate::__archetype!(@spelt $frame $($frame_text)?))),
+                            ("pc", $crate::generated::text(frame.return_to.spelt())),
                             $((
                                 $crate::__archetype!(@spelt $own $($own_text)?),
                                 $crate::generated::Data::to_value(&frame.$own),

@@ -1,6 +1,9 @@
 //! What is said of the states and the runs of a model: by the checker, the simulator, TLC and step logs.
 
 mod checked;
+mod compiled;
+mod counter;
+mod dumped;
 mod explained;
 mod explored;
 mod kit;

@@ -245,7 +245,10 @@ fn what_cannot_be_answered_is_refused() {
         ("Begin == x = 1", "INIT Begin\nNEXT Next", 1, "for the block's own `Init` only"),
         ("P == {}", "SPECIFICATION Spec\nSYMMETRY P", 0, "no error was found"),
         ("P == {1}", "SPECIFICATION Spec\nSYMMETRY P", 1, "is not a set of permutations of model values"),
-        ("P == [y |-> x]", "SPECIFICATION Spec\nALIAS P", 0, "`ALIAS` is left out"),
+        ("P == [y |-> 7 * x]\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    y = 14\n"),
+        ("P == x\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    x = 2\n"),
+        ("", "SPECIFICATION Spec\nPROPERTY Termination", 0, "checked: Termination"),
+        ("", "INIT Init\nNEXT Next\nPROPERTY Termination", 1, "property Termination is violated"),
         ("P == x[1]", "SPECIFICATION Spec\nVIEW P", 1, "VIEW has no value"),
         ("P == x = 2", "SPECIFICATION Spec\nPOSTCONDITION P", 1, "`POSTCONDITION` is not supported"),
         ("P == <>(x = 2)\nV == x", "SPECIFICATION Spec\nPROPERTY P\nVIEW V", 1, "under a VIEW"),
@@ -273,6 +276,26 @@ fn what_cannot_be_answered_is_refused() {
         let told = text(&output);
         assert!(output.status.code() == Some(code) && told.contains(said), "{definitions}; {config}: {told}");
     }
+}
+
+#[test]
+fn branches_are_counted() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let label = "a: while (x < 3) {\neither { x := x + 1; }\nor { await x > 5; };\n};";
+    let model = format!("---- MODULE m ----\nEXTENDS Naturals\n(* --mpcal M {{ variables x = 0; process (p = 1) {{\n{label} }} }} *)\n====\n");
+    fs::write(directory.path().join("m.tla"), model).expect("it can be written");
+    fs::write(directory.path().join("m.cfg"), "").expect("it can be written");
+    let (_, found) = verify(directory.path(), "m.tla", "m.cfg", &["--branches"]);
+    let taken =
+        found["taken"].as_array().expect("it is a list").iter().map(|taken| format!("{} {}", taken[1], taken[2]));
+    let expected = [
+        r#""a" 4"#,
+        r#""a (m.tla:4:11 is TRUE)" 3"#,
+        r#""a (m.tla:4:11 is FALSE)" 1"#,
+        r#""a (arm 1 at m.tla:5:15)" 3"#,
+        r#""a (arm 2 at m.tla:6:12)" 0"#,
+    ];
+    assert_eq!(taken.collect::<Vec<_>>(), expected);
 }
 
 /// Each of these was once said to be fine, or was translated to something else.

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Mutex;
 
+use mpcal_tests::checkers::Checkers;
 use mpcal_tests::scratch::Scratch;
 use mpcal_tests::twice::{Twice, Verdict};
 use mpcal_tests::Tools;
@@ -225,6 +226,67 @@ fn published_algorithms_have_the_states_of_their_own_translation() {
         count(|v| matches!(v, Verdict::NotPlain(_))),
     );
     assert_eq!((wrong, refused), (0, 0));
+}
+
+/// `mpcal-build verify` on our block against TLC on the module as it was published. A configuration with a property that only
+/// TLC can check, such as a refinement, is compared without its properties.
+#[test]
+fn published_algorithms_are_verified_as_by_tlc() {
+    const TEST: &str = "published_algorithms_are_verified_as_by_tlc";
+    let Some(directories) = std::env::var_os("PUBLIC_PLUSCAL") else {
+        return println!("{TEST}: skipped, PUBLIC_PLUSCAL is not set");
+    };
+    let Some(tools) = Tools::find(TEST) else { return };
+    let seconds = std::env::var("PUBLIC_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(60);
+    let (checkers, mut verdicts) =
+        (Checkers { tools: &tools, command: env!("CARGO_BIN_EXE_mpcal"), seconds }, Vec::new());
+    for one in published(&directories) {
+        for (root, config) in configurations(&one.path) {
+            let directory = tempfile::tempdir().expect("a directory can be made");
+            lay_out(&one, directory.path());
+            let model = directory.path().join(format!("ours/{}.tla", stem(&one.path)));
+            let original = directory.path().join(format!("original/{root}.tla"));
+            let Some(merged) = merged(&one, &original) else { continue };
+            fs::write(&model, merged).expect("a file can be written");
+            let mut verdict = checkers.compare(&model, &original, &config);
+            if let Verdict::Refused(_) = verdict {
+                println!("{config}: {verdict}; again without properties");
+                [&model, &original].into_iter().for_each(|module| take_out_properties(&module.with_file_name(&config)));
+                verdict = checkers.compare(&model, &original, &config);
+            }
+            println!("{config}: {verdict}");
+            verdicts.push(verdict);
+        }
+    }
+    let equal = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Equal(_))).count();
+    println!("{} configurations, {equal} equal", verdicts.len());
+    assert!(equal > 0 && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Different(_))));
+}
+
+/// The module with the block, and in it the definitions of the module that is checked, if that is the same or extends it.
+fn merged(published: &Published, root: &Path) -> Option<String> {
+    let own = stem(&published.path);
+    if stem(root) == own {
+        return Some(published.block.clone());
+    }
+    let text = fs::read_to_string(root).ok()?;
+    let (extended, body) = text.split_once("\nEXTENDS")?.1.split_once('\n')?;
+    let (this, others): (Vec<_>, Vec<_>) = extended.split(',').map(str::trim).partition(|module| *module == own);
+    let others: String = others.iter().flat_map(|module| [" ", module, ","]).collect();
+    let head = published.block.split("\n====").next()?.replacen("\nEXTENDS", &format!("\nEXTENDS{others}"), 1);
+    (!this.is_empty()).then(|| format!("{head}\n{body}"))
+}
+
+fn take_out_properties(config: &Path) {
+    let (text, mut is_inside) = (fs::read_to_string(config).expect("it can be read"), false);
+    let kept = text.split_inclusive('\n').filter(|line| {
+        let starts = |section: &&str| line.trim_start().starts_with(section);
+        let section =
+            ["PROPERT", "INVARIANT", "CONST", "SPECIFICATION", "INIT", "NEXT", "SYMMETRY"].into_iter().find(starts);
+        is_inside = section.map_or(is_inside, |section| section == "PROPERT");
+        !is_inside
+    });
+    fs::write(config, kept.collect::<String>()).expect("a file can be written");
 }
 
 /// What cannot run in published algorithms, and why that is right.

@@ -1,22 +1,26 @@
 //! The fixtures run as Rust, each model in its own environment, and end in a state that the
-//! interpreter of the normal form reaches, too, and that is as the fixture says.
+//! interpreter of the normal form reaches, too, and that is as the fixture says. Explored, the Rust has the states of the interpreter.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_build::Config;
+use mpcal_check::{Code, Interpreted, Search};
 use mpcal_runtime::value::Value;
-use mpcal_runtime::Node;
+use mpcal_runtime::{Model, Node};
 use mpcal_tests::fixture::Fixture;
 use mpcal_tests::fixtures;
+use mpcal_tests::states::States;
 use tokio::time::timeout;
 
 /// Runs all processes of a model to their end, once with every type a `Value`; gives its variables.
 macro_rules! run {
     ($model:ident, $name:literal) => {{
         run!(untyped, $name, "_untyped");
-        run!($model, $name, "")
+        let (variables, constants) = run!($model, $name, "");
+        assert_same_states($name, code_of(&variables, constants));
+        variables
     }};
     ($model:ident, $name:literal, $suffix:literal) => {{
         mod $model {
@@ -28,7 +32,7 @@ macro_rules! run {
         variables.spawn(&mut node, &constants).expect("the processes start");
         timeout(Duration::from_secs(20), node.join()).await.expect("the model ends").expect("nothing fails");
         assert_is_end($name, &variables.values());
-        variables
+        (variables, $model::Constants::checked())
     }};
 }
 
@@ -41,6 +45,24 @@ fn assert_is_end(name: &str, end: &[Value]) {
     }
     let explored = config.explore(&fixture.text, &HashMap::new(), 100_000).expect("the model can be explored");
     assert!(explored.ends.contains(end), "{end:?} is not an end of the model, those are {:?}", explored.ends);
+}
+
+fn code_of<M: Model>(_: &M, constants: M::Constants) -> Code {
+    Code::of::<M>(constants).expect("it has initial states")
+}
+
+fn assert_same_states(name: &str, code: Code) {
+    let compilation = Config::new().include(fixtures("models/modules")).compilation(&Fixture::one("models", name).path);
+    let compilation = compilation.expect("the model can be read");
+    let [expected, found] =
+        [Interpreted::new(&compilation), Interpreted::with_code(&compilation, code)].map(|system| {
+            let dump = tempfile::NamedTempFile::new().expect("a file can be made");
+            let mut search = Search { dump: Some(dump.path().to_owned()), ..Search::default() };
+            search.limits.deadlock = false;
+            system.expect("it can be explored").check(&search, &|_| {}).expect("it starts").expect_no_violation();
+            States::parse(&std::fs::read_to_string(dump).expect("it was written"))
+        });
+    assert_eq!(found.difference(&expected), None);
 }
 
 include!(concat!(env!("OUT_DIR"), "/models.rs"));

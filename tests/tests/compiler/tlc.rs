@@ -396,7 +396,21 @@ fn examples_hold_and_their_faults_are_found() {
                 assert!(said.contains("No error has been found"), "{file}: {said}");
             } else {
                 assert!(said.contains(fault.said), "{file}: TLC did not find the fault\n{said}");
+                is_refuted(directory.path(), &file, &said);
             }
         }
     }
+}
+
+/// `mpcal-build verify` objects as well, and its way to a bad state is no longer than the one that TLC has printed.
+fn is_refuted(directory: &Path, file: &str, said: &str) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args(["verify", "--allow-deadlock", "--message-format", "json", file]).current_dir(directory);
+    let output = command.output().expect("the command runs");
+    let found: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    let (own, theirs) = (found["behaviour"].as_array().map_or(0, Vec::len), said.matches("\nState ").count());
+    let by_tlc = said.split("Finished in ").nth(1).and_then(|rest| rest.split(" at ").next()).unwrap_or_default();
+    println!("{file}: {}, {own} states, {} s; TLC {theirs} states, {by_tlc}", found["error"], found["seconds"]);
+    // No cycle is promised to be the shortest.
+    assert!(own > 0 && (own <= theirs || said.contains("Temporal propert")), "{file}: {}", mpcal_tests::text(&output));
 }

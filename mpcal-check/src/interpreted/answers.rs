@@ -1,0 +1,195 @@
+//! What invariants, constraints and properties came to, by the values of the variables that they look at.
+//!
+//! A process has many states, but few that differ in what one question looks at: its role and its term, say. So each such part
+//! has numbers of its own, and a question is evaluated once for each combination of these.
+
+use std::collections::BTreeSet;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
+use mpcal_compiler::interpret::{Judged, Part};
+use mpcal_values::Value;
+
+use super::engine::Engine;
+use super::{Shared, Test, What};
+use crate::key::Key;
+use crate::system::{Failure, Row};
+
+/// After this many evaluations it is seen whether remembering them is of use.
+const TRIAL: u64 = 1 << 16;
+
+/// This many answers are remembered of each test, before it begins anew.
+const ROOM: usize = 1 << 18;
+
+/// What one thread knows.
+pub(super) struct Answers {
+    known: Vec<Known>,
+    columns: Vec<Column>,
+    /// The numbers of what the present test looks at.
+    numbers: Vec<u32>,
+}
+
+/// What is known of a test.
+#[derive(Default)]
+struct Known {
+    /// The variables and processes that any evaluation has looked at, and which parts of processes.
+    touched: BTreeSet<u16>,
+    parts: Vec<Part>,
+    /// Where these are.
+    looks: Vec<Look>,
+    answers: HashMap<Key, bool, FixedState>,
+    found: u64,
+    missed: u64,
+    /// Whether what it looks at is hardly ever the same.
+    is_useless: bool,
+}
+
+/// Where a number is that a test depends on.
+struct Look {
+    is_primed: bool,
+    component: usize,
+    /// What numbers a part of the component, unless all of it counts.
+    column: Option<usize>,
+}
+
+/// Numbers for the values of one part of one process.
+struct Column {
+    process: usize,
+    part: Part,
+    values: HashMap<Option<Value>, u32, FixedState>,
+    /// By the number of the state of the process.
+    numbers: Vec<u32>,
+}
+
+/// The number of what has not been looked at.
+const UNKNOWN: u32 = u32::MAX;
+
+impl Answers {
+    pub(super) fn new(shared: &Shared) -> Self {
+        Self {
+            known: shared.tests.iter().map(|_| Known::default()).collect(),
+            columns: Vec::new(),
+            numbers: Vec::new(),
+        }
+    }
+
+    /// Whether all of some tests hold of a step, or of its first state; the first that does not.
+    pub(super) fn first_false(
+        &mut self,
+        shared: &Shared,
+        engine: &Engine,
+        tests: &[usize],
+        states: [&Row; 2],
+    ) -> Result<Option<usize>, Failure> {
+        for test in tests.iter().copied() {
+            let key = self.key(engine, test, states);
+            let known = &mut self.known[test];
+            let holds = match known.answers.get(&key) {
+                Some(holds) => {
+                    known.found += 1;
+                    *holds
+                }
+                None => self.evaluate(shared, engine, test, states)?,
+            };
+            if !holds {
+                return Ok(Some(test));
+            }
+        }
+        Ok(None)
+    }
+
+    fn evaluate(&mut self, shared: &Shared, engine: &Engine, test: usize, states: [&Row; 2]) -> Result<bool, Failure> {
+        let Test { name, what } = &shared.tests[test];
+        let Judged { holds, touched, parts } = match what {
+            What::State(p) => engine.see(states[0], |seen| shared.program.judge(p, seen)),
+            What::Step(a, v) => {
+                engine.see_step(states, |now, next| shared.program.judge_step(a, v.as_ref(), now, next))
+            }
+        };
+        let holds = holds.map_err(|fault| shared.evaluation(name, &fault))?;
+        let known = &mut self.known[test];
+        known.missed += 1;
+        // An answer takes much longer than a look.
+        if known.missed.is_multiple_of(TRIAL) && 8 * known.found < known.missed {
+            *known = Known { is_useless: true, ..Known::default() };
+        }
+        if known.is_useless {
+            return Ok(holds);
+        }
+        if known.widen(touched, parts) || known.answers.len() == ROOM {
+            known.answers.clear();
+            known.looks = known.find_looks(shared, engine, &mut self.columns);
+        }
+        let key = self.key(engine, test, states);
+        self.known[test].answers.insert(key, holds);
+        Ok(holds)
+    }
+
+    /// What stands for all that a test looks at.
+    fn key(&mut self, engine: &Engine, test: usize, states: [&Row; 2]) -> Key {
+        self.numbers.clear();
+        self.numbers.extend(self.known[test].looks.iter().map(|look| {
+            let number = states[usize::from(look.is_primed)][look.component];
+            let Some(column) = look.column else { return number };
+            match self.columns[column].numbers.get(number as usize) {
+                None | Some(&UNKNOWN) => number_parts(engine, &mut self.columns, column, number),
+                Some(known) => *known,
+            }
+        }));
+        Key::of_numbers(&self.numbers)
+    }
+}
+
+/// Numbers the parts of a state of a process, and returns the number in one column.
+#[cold]
+fn number_parts(engine: &Engine, columns: &mut [Column], wanted: usize, state: u32) -> u32 {
+    let (n, at) = (columns[wanted].process, state as usize);
+    let process = engine.process(n, state);
+    for Column { part, values, numbers, .. } in columns.iter_mut().filter(|column| column.process == n) {
+        numbers.resize(numbers.len().max(at + 1), UNKNOWN);
+        let next = values.len() as u32;
+        numbers[at] = *values.entry(process.part(*part)).or_insert(next);
+    }
+    columns[wanted].numbers[at]
+}
+
+impl Known {
+    /// Takes in what an evaluation has looked at; whether any of it is new.
+    fn widen(&mut self, touched: Vec<u16>, mut parts: Vec<Part>) -> bool {
+        let before = self.touched.len() + self.parts.len();
+        self.touched.extend(touched);
+        parts.retain(|part| !self.parts.contains(part));
+        self.parts.extend(parts);
+        self.touched.len() + self.parts.len() > before
+    }
+
+    fn find_looks(&self, shared: &Shared, engine: &Engine, columns: &mut Vec<Column>) -> Vec<Look> {
+        let (width, mut looks) = (shared.globals.len() + shared.processes.len(), Vec::new());
+        for place in self.touched.iter().copied().map(usize::from) {
+            let (is_primed, place) = (place >= width, place % width);
+            let Some(process) = place.checked_sub(shared.globals.len()) else {
+                looks.push(Look { is_primed, component: place, column: None });
+                continue;
+            };
+            for part in self.parts.iter().copied().filter(|part| shared.first[process].part(*part).is_some()) {
+                looks.push(match engine.cell(process, part) {
+                    Some(component) => Look { is_primed, component, column: None },
+                    None => Look {
+                        is_primed,
+                        component: shared.component(process),
+                        column: Some(column(process, part, columns)),
+                    },
+                });
+            }
+        }
+        looks
+    }
+}
+
+/// The column of a part of a process, which is new or not.
+fn column(process: usize, part: Part, columns: &mut Vec<Column>) -> usize {
+    columns.iter().position(|column| (column.process, column.part) == (process, part)).unwrap_or_else(|| {
+        columns.push(Column { process, part, values: HashMap::default(), numbers: Vec::new() });
+        columns.len() - 1
+    })
+}

@@ -1,0 +1,133 @@
+//! What takes the steps and knows what the numbers in a state stand for: the interpreter, or generated code.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use mpcal_compiler::interpret::{Part, Process, Seen, State};
+use mpcal_values::{EvalError, Value};
+
+use super::Shared;
+use crate::code::Machine;
+use crate::memory::Outcomes;
+use crate::system::Row;
+
+/// That of one thread.
+pub(super) struct Engine {
+    shared: Arc<Shared>,
+    generated: Option<Generated>,
+}
+
+struct Generated {
+    machine: Box<dyn Machine>,
+    /// Whose the cells behind the global variables are.
+    cells: Vec<(usize, Part)>,
+    /// The state that was looked at last, and the one after it.
+    mirrors: RefCell<[Mirror; 2]>,
+}
+
+/// A state of generated code in dynamic values. The next one that is looked at differs in little.
+#[derive(Clone)]
+struct Mirror {
+    numbers: Vec<Option<u32>>,
+    state: State,
+}
+
+impl Engine {
+    pub(super) fn new(shared: &Arc<Shared>) -> Result<Self, EvalError> {
+        let Some(code) = &shared.code else { return Ok(Self { shared: shared.clone(), generated: None }) };
+        let (cells, width) = (shared.program.cells(&shared.first), shared.component(shared.first.len()));
+        if shared.globals.len() + cells.len() != code.cell_count || code.initial.iter().any(|row| row.len() != width) {
+            return Err(EvalError("the compiled code has other variables or processes than the model".to_owned()));
+        }
+        let state = State { globals: vec![Value::DEFAULT_INIT; shared.globals.len()], processes: shared.first.clone() };
+        let mirror = Mirror { numbers: vec![None; width], state };
+        let mirrors = RefCell::new([mirror.clone(), mirror]);
+        Ok(Self { shared: shared.clone(), generated: Some(Generated { machine: (code.machine)()?, cells, mirrors }) })
+    }
+
+    /// Checks that generated code starts in the same states as the model.
+    pub(super) fn check_start(&self) -> Result<(), EvalError> {
+        let expected: BTreeSet<_> =
+            self.shared.program.initial()?.iter().map(|state| self.shared.row(&state.seen())).collect();
+        let rows = self.shared.code.iter().flat_map(|code| &code.initial);
+        match expected == rows.map(|row| self.interpreted(row).into_owned()).collect() {
+            true => Ok(()),
+            false => Err(EvalError("the compiled code does not start in the same states as the model".to_owned())),
+        }
+    }
+
+    /// Runs every path of a process from a state: the variables that it touched, and what that came to.
+    pub(super) fn run(&mut self, n: usize, state: &Row) -> (Vec<u16>, Outcomes) {
+        match &mut self.generated {
+            Some(generated) => generated.machine.run(n, state),
+            None => self.shared.run(n, state),
+        }
+    }
+
+    /// Looks at a state.
+    pub(super) fn see<T>(&self, state: &Row, look: impl FnOnce(&Seen<'_>) -> T) -> T {
+        let Some(generated) = &self.generated else { return look(&self.shared.seen(state)) };
+        look(&generated.mirror(&self.shared, state, &mut generated.mirrors.borrow_mut()[0]))
+    }
+
+    /// Looks at a state and the one after it.
+    pub(super) fn see_step<T>(&self, [now, next]: [&Row; 2], look: impl FnOnce(&Seen<'_>, &Seen<'_>) -> T) -> T {
+        let Some(generated) = &self.generated else { return look(&self.shared.seen(now), &self.shared.seen(next)) };
+        let [first, second] = &mut *generated.mirrors.borrow_mut();
+        look(&generated.mirror(&self.shared, now, first), &generated.mirror(&self.shared, next, second))
+    }
+
+    /// A state, in the numbers of the interpreter.
+    pub(super) fn interpreted<'s>(&self, state: &'s Row) -> Cow<'s, Row> {
+        match self.generated {
+            Some(_) => Cow::Owned(self.see(state, |seen| self.shared.row(seen))),
+            None => Cow::Borrowed(state),
+        }
+    }
+
+    /// The state of a process that has a number. Parts that are in [cells](Self::cell) have their initial values.
+    pub(super) fn process(&self, n: usize, number: u32) -> Cow<'_, Process> {
+        let Some(generated) = &self.generated else { return Cow::Borrowed(self.shared.processes[n].value(number)) };
+        let mut process = self.shared.first[n].clone();
+        generated.restore(&self.shared, n, number, &mut process);
+        Cow::Owned(process)
+    }
+
+    /// The label of the state of a process that has a number.
+    pub(super) fn label(&self, n: usize, number: u32) -> &str {
+        match &self.generated {
+            Some(generated) => generated.machine.label(n, number),
+            None => self.shared.processes[n].value(number).label(),
+        }
+    }
+
+    /// The component that a part of a process has to itself, if it has one.
+    pub(super) fn cell(&self, n: usize, part: Part) -> Option<usize> {
+        Some(self.shared.globals.len() + self.generated.as_ref()?.cells.iter().position(|cell| *cell == (n, part))?)
+    }
+}
+
+impl Generated {
+    fn mirror<'m>(&self, shared: &Shared, row: &Row, Mirror { numbers, state }: &'m mut Mirror) -> Seen<'m> {
+        for (at, (known, number)) in numbers.iter_mut().zip(row.iter().copied()).enumerate() {
+            if known.replace(number) == Some(number) {
+                continue;
+            }
+            if let Some(n) = at.checked_sub(shared.component(0)) {
+                self.restore(shared, n, number, &mut state.processes[n]);
+            } else if let Some(cell) = at.checked_sub(state.globals.len()) {
+                let (n, part) = self.cells[cell];
+                state.processes[n].set(part, self.machine.cell(at, number));
+            } else {
+                state.globals[at] = self.machine.cell(at, number);
+            }
+        }
+        state.seen()
+    }
+
+    fn restore(&self, shared: &Shared, n: usize, number: u32, process: &mut Process) {
+        shared.program.restore(process, self.machine.label(n, number), &self.machine.variables(n, number));
+    }
+}

@@ -1,0 +1,70 @@
+//! `mpcal-build verify --compiled`, on the model that `init` makes. Its program is built with the tests, and a script stands in
+//! for cargo; `cargo xtask compare-tlc` has the real one build others.
+
+#![cfg(unix)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+
+use mpcal_tests::{root, text};
+use serde_json::json;
+
+const CONSTANTS: &str = "CONSTANTS NumWorkers = 2 Rounds = 3 defaultInitValue = defaultInitValue\n";
+
+/// The exit code, and what is printed before the time.
+fn verify(directory: &Path, config: &str, arguments: &str) -> (Option<i32>, String) {
+    fs::write(directory.join("counter.cfg"), format!("{CONSTANTS}{config}\n")).expect("it can be written");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args(["verify", "--threads", "1", "--config"]).arg(directory.join("counter.cfg"));
+    command.args(arguments.split_whitespace().map(|word| word.replace("HERE", &directory.display().to_string())));
+    // By the path that the build script has used: the Rust names it.
+    command.arg("../mpcal-build/src/cli/init/counter.tla").current_dir(root().join("tests"));
+    let output = command.env("CARGO", directory.join("cargo")).env("CARGO_TARGET_DIR", directory).output();
+    let output = output.expect("the command runs");
+    (output.status.code(), text(&output).split(", in ").next().unwrap_or_default().to_owned())
+}
+
+fn with_cargo() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let (cargo, built) =
+        (directory.path().join("cargo"), json!({ "executable": env!("CARGO_BIN_EXE_first-verified") }));
+    fs::write(&cargo, format!("#!/bin/sh\necho '{built}'\n")).expect("it can be written");
+    fs::set_permissions(cargo, fs::Permissions::from_mode(0o755)).expect("it is ours");
+    directory
+}
+
+#[test]
+fn the_compiled_code_gives_the_answers_of_the_interpreter() {
+    let directory = with_cargo();
+    for (config, code) in [("PROPERTY NothingIsLost Termination", 0), ("INIT Init NEXT Next PROPERTY NothingIsLost", 1)]
+    {
+        let found = verify(directory.path(), config, "--compiled");
+        assert_eq!(found, (Some(code), verify(directory.path(), config, "").1));
+    }
+}
+
+#[test]
+fn a_search_of_the_compiled_code_is_resumed_by_that_alone() {
+    let directory = with_cargo();
+    let verify = |arguments: &str| verify(directory.path(), "", &format!("--checkpoint HERE/kept {arguments}")).1;
+    assert!(!verify("--compiled --max-states 10").contains("25 distinct"));
+    assert!(verify("--resume").contains("that search ran the compiled code"));
+    assert_eq!(verify("--compiled --resume"), "42 states generated, 25 distinct, depth 9");
+}
+
+#[test]
+fn what_is_wrong_with_a_model_is_said_before_cargo_is_needed() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let (code, said) = verify(directory.path(), "INVARIANT Missing", "--compiled");
+    assert!(code == Some(1) && said.contains("no operator `Missing`"), "{said}");
+    let (code, said) = verify(directory.path(), "", "--compiled");
+    assert!(code == Some(2) && said.contains("`--compiled` needs cargo"), "{said}");
+}
+
+#[test]
+fn a_program_with_other_code_is_not_believed() {
+    let (code, said) = verify(with_cargo().path(), "CONSTANT Rounds = 4", "--compiled");
+    assert!(code == Some(2) && said.contains("has changed while"), "{said}");
+}

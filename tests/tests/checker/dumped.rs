@@ -1,0 +1,74 @@
+//! `mpcal-build verify` finds the very states that TLC finds, not only as many.
+//!
+//! Skipped where `TLA2TOOLS_JAR` or Java is missing. A few models are compared; `ALL_STATES=SECONDS` takes all fixtures and
+//! examples, and those of `PGO_CHECKOUT`, and gives TLC that long for each.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs};
+
+use mpcal_tests::checkers::Checkers;
+use mpcal_tests::twice::Verdict;
+use mpcal_tests::{copy_of_models, examples, files, fixtures, models, name, root, text, Tools};
+
+const FEW: [&str; 4] = ["procedures", "fresh_refs", "commit", "echo"];
+
+/// Configurations that are made small enough, and free of what only TLC can check.
+const SMALLER: [(&str, &str); 5] = [
+    ("PROPERTY Liveness", ""),
+    ("NumClients = 5", "NumClients = 4"),
+    ("NUM_REPLICAS = 3", "NUM_REPLICAS = 2"),
+    ("NUM_CLIENTS = 2", "NUM_CLIENTS = 1"),
+    ("CONSTANT NumServers = 3", "CONSTANT NumServers = 1"),
+];
+
+#[test]
+fn the_states_are_those_of_tlc() {
+    let Some(tools) = Tools::find("the_states_are_those_of_tlc") else { return };
+    let seconds = env::var("ALL_STATES").ok().map(|seconds| seconds.parse().expect("ALL_STATES is a number"));
+    let checkers = Checkers { tools: &tools, command: env!("CARGO_BIN_EXE_mpcal"), seconds: seconds.unwrap_or(120) };
+    let mut all = [models(&fixtures("models")), models(&fixtures("checked")), examples()].concat();
+    if let Some(checkout) = env::var_os("PGO_CHECKOUT").map(PathBuf::from) {
+        all.extend(
+            ["locksvc", "dqueue", "pbkvs", "raftkvs"].map(|name| checkout.join(format!("systems/{name}/{name}.tla"))),
+        );
+    }
+    all.retain(|model| seconds.is_some() || FEW.contains(&name(model)));
+    let (mut equal, mut large) = (0, 0);
+    for model in &all {
+        let directory = prepare(model);
+        let copy = directory.path().join(format!("{}.tla", name(model)));
+        let verdict = checkers.compare(&copy, &copy, "run.cfg");
+        println!("{}: {verdict}", name(model));
+        equal += usize::from(matches!(verdict, Verdict::Equal(_)));
+        large += usize::from(verdict == Verdict::TooLarge);
+    }
+    println!("{} models: {equal} equal, {large} too large", all.len());
+    assert!(equal >= FEW.len() && equal + large == all.len());
+}
+
+/// A directory with a model, translated, the modules that it may need, and `run.cfg`.
+fn prepare(model: &Path) -> tempfile::TempDir {
+    let directory = copy_of_models(&model.with_file_name(""));
+    for module in
+        [fixtures("models/modules"), root().join("mpcal-compiler/src/community")].iter().flat_map(|d| files(d, "tla"))
+    {
+        fs::copy(&module, directory.path().join(format!("{}.tla", name(&module)))).expect("it can be copied");
+    }
+    let config =
+        if name(model) == "raftkv" { model.with_file_name("snapshots.cfg") } else { model.with_extension("cfg") };
+    let plain = |_| "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n".to_owned();
+    let config = fs::read_to_string(config).unwrap_or_else(plain);
+    let config = SMALLER.iter().fold(config, |config, (usual, smaller)| config.replace(usual, smaller));
+    // Which of several states stands for the others is up to each checker.
+    let config: String = config
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with("VIEW") && !line.starts_with("SYMMETRY"))
+        .collect();
+    fs::write(directory.path().join("run.cfg"), config).expect("it can be written");
+    let mut translate = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let output = translate.args(["tla", &format!("{}.tla", name(model))]).current_dir(directory.path()).output();
+    let output = output.expect("the command runs");
+    assert!(output.status.success(), "{}", text(&output));
+    directory
+}
