@@ -87,7 +87,7 @@ impl Default for Batch {
 }
 
 impl Batch {
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, at: usize, from: Key, change: Change<'_>) {
         let key = change.key.bits();
         self.steps += 1;
@@ -100,7 +100,8 @@ impl Batch {
         }
         *recent = key;
         self.found.push(Found::new(change.key, Some(from)));
-        self.changes.extend_from_slice(change.components);
+        // They are too few for a call of `memcpy`.
+        change.components.iter().for_each(|change| self.changes.push(*change));
         self.from.push((at as u32, self.changes.len() as u32));
     }
 

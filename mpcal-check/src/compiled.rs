@@ -69,7 +69,7 @@ impl<M: Model> System for Compiled<M> {
     fn worker(&self) -> Result<Sections<M>, EvalError> {
         let model = M::new(&self.constants)?;
         let components = Components::new(&model, &self.constants, &self.tables)?;
-        let memories = Memories::new(components.processes.len(), &self.exchange);
+        let memories = Memories::new(components.variables.len()..components.width(), &self.exchange);
         Ok(Sections {
             model,
             components,
@@ -99,6 +99,10 @@ pub struct Sections<M: Model> {
 }
 
 impl<M: Model> Worker for Sections<M> {
+    fn key(&mut self, state: &Row) -> Key {
+        self.memories.enter(state)
+    }
+
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
         steps_by_changes(self, state, show)
     }
@@ -110,12 +114,12 @@ impl<M: Model> Worker for Sections<M> {
         show: &mut impl FnMut(Action, Change<'_>),
     ) -> Result<Standing, Failure> {
         self.check(state)?;
-        let (variables, mut may_end) = (self.components.variables.len(), true);
+        self.memories.enter(state);
+        let mut may_end = true;
         for n in 0..self.components.processes.len() {
-            let (own, process) = (state[variables + n], n as u32);
-            let known = self.memories.outcomes(n, own, state, || self.components.run(n, state));
+            let known = self.memories.outcomes(n, || self.components.run(n, state));
             for (way, (components, by)) in (0u32..).zip(known.ways) {
-                show(Action { process, way }, Change { components, key: key.changed(by) });
+                show(Action { process: n as u32, way }, Change { components, key: key.changed(by) });
             }
             may_end &= known.has_ended.map_err(Failure::clone)?;
         }

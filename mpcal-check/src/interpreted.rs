@@ -70,6 +70,7 @@ struct Shared {
     /// for one that such a step leads to, which is looked at all the same.
     action_constraints: Vec<usize>,
     steps: Vec<usize>,
+    idle: Option<usize>,
     /// What properties mention.
     predicates: Vec<usize>,
     identity: Identity,
@@ -87,6 +88,8 @@ struct Test {
 enum What {
     State(Predicate),
     Step(Predicate, Option<Predicate>),
+    /// Whether the specification has a step of its own that changes nothing.
+    Idle,
 }
 
 impl Interpreted {
@@ -150,10 +153,15 @@ impl Interpreted {
             constraints: Vec::new(),
             action_constraints: Vec::new(),
             steps: Vec::new(),
+            idle: None,
             predicates: Vec::new(),
             identity: Identity::default(),
             initial: Vec::new(),
         };
+        if shared.program.has_idle() {
+            shared.idle = Some(shared.tests.len());
+            shared.tests.push(Test { name: "the specification".into(), what: What::Idle });
+        }
         let mut properties = Vec::new();
         for asked in questions {
             match (asked.role, &asked.formula) {
@@ -191,7 +199,8 @@ impl Interpreted {
     #[must_use]
     pub fn asked(&self) -> Vec<&str> {
         let all = self.shared.tests.iter().enumerate();
-        let constraints = [&self.shared.constraints[..], &self.shared.action_constraints].concat();
+        let constraints =
+            [&self.shared.constraints[..], &self.shared.action_constraints, self.shared.idle.as_slice()].concat();
         let asked = all.filter(|(at, _)| !constraints.contains(at));
         let mut names: Vec<_> = asked.map(|(_, test)| &*test.name).collect();
         names.dedup();

@@ -3,6 +3,8 @@
 use xxhash_rust::xxh3::{xxh3_128, xxh3_64};
 
 use crate::system::Row;
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+use crate::system::{differences, LANES};
 
 /// What stands for a state: the sum of hashes of its components, of 96 bits, so that a step changes it by a sum, too. Keys of
 /// values have all 128.
@@ -24,20 +26,24 @@ impl Key {
 
     /// The key after a change.
     #[must_use]
+    #[inline]
     pub fn changed(self, by: Self) -> Self {
         Self(self.0.wrapping_add(by.0))
     }
 
     /// A hash for a table. The lowest bits of the key of a state would not do: they are zero.
+    #[inline]
     pub(crate) fn start(self) -> u64 {
         (self.0 >> 64) as u64
     }
 
+    #[inline]
     pub(crate) fn bits(self) -> u128 {
         self.0
     }
 
     #[cfg(any(feature = "runtime", feature = "interpret"))]
+    #[inline]
     pub(crate) fn words(self) -> [u32; 3] {
         [(self.0 >> 96) as u32, (self.0 >> 64) as u32, (self.0 >> 32) as u32]
     }
@@ -46,6 +52,49 @@ impl Key {
     #[inline]
     pub(crate) fn from_words(words: [u32; 3]) -> Self {
         Self(words.iter().fold(0, |all, word| (all << 32) | u128::from(*word)) << 32)
+    }
+}
+
+/// A state with the hash of each component. The next state differs in few of them.
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+#[derive(Default)]
+pub(crate) struct Hashed {
+    row: Vec<u32>,
+    hashes: Vec<u128>,
+    key: Key,
+}
+
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+impl Hashed {
+    /// Becomes another state, and gives its key.
+    pub(crate) fn set(&mut self, state: &Row) -> Key {
+        if self.row.len() != state.len() {
+            let hashes = (0..).zip(state).map(|(at, value)| hash(at, *value)).collect();
+            *self = Self { row: state.to_vec(), hashes, key: Key::of(state) };
+        }
+        if self.row == state {
+            return self.key;
+        }
+        for (n, (old, new)) in self.row.chunks_mut(LANES).zip(state.chunks(LANES)).enumerate() {
+            for lane in differences(old, new) {
+                let at = n * LANES + lane;
+                let before = std::mem::replace(&mut self.hashes[at], hash(at as u32, new[lane]));
+                self.key = self.key.changed(Key(self.hashes[at].wrapping_sub(before)));
+                old[lane] = new[lane];
+            }
+        }
+        self.key
+    }
+
+    #[inline]
+    pub(crate) fn row(&self) -> &Row {
+        &self.row
+    }
+
+    /// The key of some of its components.
+    #[inline]
+    pub(crate) fn key_of(&self, components: &[u16]) -> Key {
+        Key(components.iter().fold(0, |sum, at| sum.wrapping_add(self.hashes[*at as usize])))
     }
 }
 
@@ -93,6 +142,7 @@ pub(crate) fn checksum(bytes: &[u8]) -> u64 {
     xxh3_64(bytes)
 }
 
+#[inline]
 fn hash(component: u32, value: u32) -> u128 {
     xxh3_128(&((u64::from(component) << 32) | u64::from(value)).to_le_bytes()) >> 32 << 32
 }

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::scratch::Scratch;
-use crate::system::Row;
+use crate::system::{differences, Row, LANES};
 
 /// States in a block, if it is full.
 pub(crate) const BLOCK: usize = 256;
@@ -225,14 +225,15 @@ impl Block {
 
 impl Packed {
     fn push(&mut self, last: &Row, state: &Row) {
-        let differ = |(_, (a, b)): &(usize, (&u32, &u32))| a != b;
         self.states += 1;
         self.write(last.iter().zip(state).filter(|(a, b)| a != b).count() as u32);
         let mut next = 0;
-        for (at, (_, value)) in last.iter().zip(state).enumerate().filter(differ) {
-            self.write((at - next) as u32);
-            self.write(*value);
-            next = at + 1;
+        for (n, (old, new)) in last.chunks(LANES).zip(state.chunks(LANES)).enumerate() {
+            for at in differences(old, new).map(|lane| n * LANES + lane) {
+                self.write((at - next) as u32);
+                self.write(state[at]);
+                next = at + 1;
+            }
         }
     }
 

@@ -1,17 +1,16 @@
 //! What the sections of a process led to, by the state of the process and the values that they touched.
 //!
-//! Looking it up is most of what a check does, so all of it lies together in one row of numbers:
+//! Looking it up is most of what a check does, and most of that is waiting for memory. So, like a state, these values are known by
+//! their [key](Key) alone, and all that they lead to lies together in one row of numbers:
 //!
 //! ```text
-//! touched and end, process, values of what was touched …, ways, (changes, key (3), (component, value) …) for each …
+//! end and ways, (changes, key (3), (component, value) …) for each …
 //! ```
-
-use std::hash::{BuildHasher, Hasher};
 
 use foldhash::fast::FixedState;
 use hashbrown::{HashMap, HashTable};
 
-use crate::key::Key;
+use crate::key::{Hashed, Key};
 use crate::system::{Failure, Row};
 
 /// All that a process can do in a state.
@@ -24,19 +23,15 @@ pub(crate) struct Outcomes {
 }
 
 impl Outcomes {
-    /// The row that they become, where nothing is said yet of which variables were touched.
-    pub(crate) fn row(&self, process: u32, state: &Row, touched: &[u16]) -> Vec<u32> {
+    /// The row that they become.
+    pub(crate) fn row(&self) -> Vec<u32> {
         let end = match self.failure {
             None if self.is_done => ENDED,
             None => GOES_ON,
             Some(_) => FAILS,
         };
-        let mut row = Vec::with_capacity(
-            HEAD + touched.len() + 1 + self.ways.iter().map(|way| 4 + 2 * way.changes.len()).sum::<usize>(),
-        );
-        row.extend([end, process]);
-        row.extend(touched.iter().map(|variable| state[*variable as usize]));
-        row.push(self.ways.len() as u32);
+        let mut row = Vec::with_capacity(1 + self.ways.iter().map(|way| 4 + 2 * way.changes.len()).sum::<usize>());
+        row.push(end | self.ways.len() as u32);
         for Way { changes, by } in &self.ways {
             row.push(changes.len() as u32);
             row.extend(by.words());
@@ -64,6 +59,18 @@ impl Way {
     }
 }
 
+/// What came of running a section.
+#[derive(Clone, Copy)]
+pub(crate) struct Finding<'f> {
+    /// The state of the process.
+    pub(crate) process: u32,
+    /// The components that it depends on, and the key of their values.
+    pub(crate) touched: &'f [u16],
+    pub(crate) key: [u32; 3],
+    /// Its [outcomes](Outcomes::row).
+    pub(crate) row: &'f [u32],
+}
+
 /// Where outcomes are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Known(u32);
@@ -78,32 +85,39 @@ pub(crate) struct Remembered<'m> {
 /// What the sections of one process led to.
 #[derive(Default)]
 pub(crate) struct Memory {
-    /// The sets of variables that were touched, sorted.
-    touched: Vec<Box<[u16]>>,
-    /// Those that were touched in a state of the process: which these are may depend on their values.
+    /// The sets of components that were touched, the state of the process among them.
+    sets: Vec<Box<[u16]>>,
     by_process: Vec<Own>,
-    places: HashTable<Known>,
+    places: HashTable<Place>,
     rows: Rows,
+    /// The one row of all states in which the process can do nothing, which are most.
+    blocked: Option<Known>,
+    /// What was asked for last: neighbouring states differ in little.
+    last: Option<Place>,
     failures: HashMap<Known, Failure, FixedState>,
-    hasher: FixedState,
+}
+
+/// The key of what was touched, and what came of it.
+#[derive(Clone, Copy)]
+struct Place {
+    key: [u32; 3],
+    known: Known,
 }
 
 /// What is known of a state of the process.
-#[derive(Clone, Default)]
+#[derive(Clone, Copy, Default)]
 struct Own {
-    /// A bit for each set that was touched; the last one stands for all from there on.
-    touched: u32,
-    /// The outcomes that were asked for last, if any set was touched: neighbouring states differ in little.
-    last: u32,
+    /// Which sets were touched from it, for that may depend on values: set `n` has bit `n % 32`.
+    sets: u32,
+    /// The one that was touched last.
+    likely: u32,
     /// How many steps were taken from it.
     taken: u64,
 }
 
-/// The last bit of [`Own::touched`].
-const OTHERS: usize = 31;
-
-/// Most numbers that are kept. What was known is found out again then: most of it has not been asked for for long.
+/// Most numbers that are kept, and most sets. What was known is found out again then: most of it has not been asked for for long.
 const MOST: usize = 1 << 25;
+const MOST_SETS: usize = 1 << 16;
 
 /// Rows of numbers, one after the other.
 #[derive(Default)]
@@ -136,113 +150,79 @@ impl Rows {
     }
 }
 
-/// Where the numbers of a row are: which variables were touched, and in the upper half how it ended; the state of the process;
-/// the values.
-const TOUCHED: usize = 0;
-const PROCESS: usize = 1;
-const HEAD: usize = 2;
-
-/// Most sets of variables that have a number.
-const MOST_SETS: usize = 1 << 16;
-
 /// How a process goes on.
 const GOES_ON: u32 = 0;
-const ENDED: u32 = 1 << 16;
-const FAILS: u32 = 2 << 16;
-const END: u32 = 3 << 16;
+const ENDED: u32 = 1 << 30;
+const FAILS: u32 = 2 << 30;
+const END: u32 = 3 << 30;
 
 impl Memory {
     /// What is known of a process in this state, where the variables have these values.
-    #[inline]
-    pub(crate) fn find(&mut self, process: u32, state: &Row) -> Option<Known> {
-        let own = self.by_process.get(process as usize).filter(|own| own.touched != 0)?;
-        let (last, row) = (Known(own.last), self.rows.at(Known(own.last)));
-        let likely = set(row);
-        if is_at(row, &self.touched[likely], state) {
-            return Some(last);
+    #[inline(always)]
+    pub(crate) fn find(&mut self, process: u32, state: &Hashed) -> Option<Known> {
+        let Own { likely, .. } = *self.by_process.get(process as usize).filter(|own| own.sets != 0)?;
+        self.look_up(likely as usize, state).or_else(|| self.look_further(process, state))
+    }
+
+    /// The outcomes in a state, if they are known to touch a set of components.
+    #[inline(always)]
+    fn look_up(&mut self, set: usize, state: &Hashed) -> Option<Known> {
+        let key = state.key_of(&self.sets[set]);
+        let is_it = |place: &Place| place.key == key.words();
+        if !self.last.as_ref().is_some_and(is_it) {
+            self.last = Some(*self.places.find(key.start(), is_it)?);
         }
-        let known = self.look_up(likely, process, state).or_else(|| self.look_up_others(likely, process, state))?;
-        self.by_process[process as usize].last = known.0;
+        self.last.map(|place| place.known)
+    }
+
+    fn look_further(&mut self, process: u32, state: &Hashed) -> Option<Known> {
+        let Own { sets, likely, .. } = self.by_process[process as usize];
+        let mut others = (0..self.sets.len()).filter(|set| *set != likely as usize && sets & bit(*set) != 0);
+        let (set, known) = others.find_map(|set| Some((set, self.look_up(set, state)?)))?;
+        self.by_process[process as usize].likely = set as u32;
         Some(known)
     }
 
-    /// The outcomes in a state, if they are known to touch a set of variables.
-    #[inline]
-    fn look_up(&self, wanted: usize, process: u32, state: &Row) -> Option<Known> {
-        let touched = &self.touched[wanted];
-        let is_it = |known: &Known| {
-            let row = self.rows.at(*known);
-            row[PROCESS] == process && set(row) == wanted && is_at(row, touched, state)
-        };
-        self.places.find(self.hash(process, touched.iter().map(|v| state[*v as usize])), is_it).copied()
-    }
-
-    fn look_up_others(&self, tried: usize, process: u32, state: &Row) -> Option<Known> {
-        let sets = self.by_process[process as usize].touched;
-        let mut others = (0..self.touched.len()).filter(|set| *set != tried && sets & (1 << (*set).min(OTHERS)) != 0);
-        others.find_map(|set| self.look_up(set, process, state))
-    }
-
     /// Counts the steps of some outcomes as taken, and shows them.
-    #[inline]
-    pub(crate) fn take(&mut self, known: Known) -> Remembered<'_> {
+    #[inline(always)]
+    pub(crate) fn take(&mut self, process: u32, known: Known) -> Remembered<'_> {
         let row = self.rows.at(known);
-        let ways = &row[HEAD + self.touched[set(row)].len()..];
-        self.by_process[row[PROCESS] as usize].taken += u64::from(ways[0]);
-        let has_ended = match row[TOUCHED] & END {
+        let ways = Ways { left: row[0] & !END, rest: &row[1..] };
+        self.by_process[process as usize].taken += u64::from(ways.left);
+        let has_ended = match row[0] & END {
             FAILS => Err(&self.failures[&known]),
             end => Ok(end == ENDED),
         };
-        Remembered { ways: Ways { left: ways[0], rest: &ways[1..] }, has_ended }
+        Remembered { ways, has_ended }
     }
 
-    fn hash(&self, process: u32, values: impl Iterator<Item = u32>) -> u64 {
-        let mut hasher = self.hasher.build_hasher();
-        hasher.write_u32(process);
-        values.for_each(|value| hasher.write_u32(value));
-        hasher.finish()
-    }
-
-    /// Takes in what was found out: a [row](Outcomes::row), the variables that were touched, and what is wrong.
-    pub(crate) fn add(&mut self, touched: &[u16], row: &mut [u32], failure: Option<Failure>) -> Known {
-        let known = self.learn(touched, row);
-        self.failures.extend(failure.map(|failure| (known, failure)));
-        known
-    }
-
-    /// Takes in what somebody else has found out, where nothing is wrong.
-    pub(crate) fn learn(&mut self, touched: &[u16], row: &mut [u32]) -> Known {
-        if self.rows.len > MOST || self.touched.len() == MOST_SETS {
-            self.by_process.iter_mut().for_each(|own| own.touched = 0);
+    /// Takes in what was found out, and what is wrong with it.
+    pub(crate) fn learn(
+        &mut self,
+        Finding { process, touched, key, row }: Finding<'_>,
+        failure: Option<Failure>,
+    ) -> Known {
+        if self.rows.len + 4 * self.places.len() > MOST || self.sets.len() == MOST_SETS {
+            self.by_process.iter_mut().for_each(|own| own.sets = 0);
             *self = Self { by_process: std::mem::take(&mut self.by_process), ..Self::default() };
         }
-        let set = self.touched.iter().position(|known| **known == *touched).unwrap_or_else(|| {
-            self.touched.push(touched.into());
-            self.touched.len() - 1
+        let set = self.sets.iter().position(|known| **known == *touched).unwrap_or_else(|| {
+            self.sets.push(touched.into());
+            self.sets.len() - 1
         });
-        row[TOUCHED] |= set as u32;
-        let process = row[PROCESS] as usize;
-        if self.by_process.len() <= process {
-            self.by_process.resize(process + 1, Own::default());
+        self.by_process.resize(self.by_process.len().max(process as usize + 1), Own::default());
+        let own = &mut self.by_process[process as usize];
+        (own.sets, own.likely) = (own.sets | bit(set), set as u32);
+        let hash = |key| Key::from_words(key).start();
+        let place = self.places.entry(hash(key), |place| place.key == key, |place| hash(place.key));
+        let place = place.or_insert_with(|| match row {
+            [GOES_ON] => Place { key, known: *self.blocked.get_or_insert_with(|| self.rows.push(row)) },
+            _ => Place { key, known: self.rows.push(row) },
+        });
+        let known = place.get().known;
+        if let Some(failure) = failure {
+            self.failures.insert(known, failure);
         }
-        self.by_process[process].touched |= 1 << set.min(OTHERS);
-        let asked = &row[..HEAD + touched.len()];
-        let first = self.hash(row[PROCESS], asked[HEAD..].iter().copied());
-        let is_it = |known: &Known| self.rows.at(*known).starts_with(asked);
-        if let Some(known) = self.places.find(first, is_it) {
-            return *known;
-        }
-        let known = self.rows.push(row);
-        self.by_process[process].last = known.0;
-        // What hashes looks at all but the table.
-        let mut places = std::mem::take(&mut self.places);
-        let hash = |known: &Known| {
-            let row = self.rows.at(*known);
-            let count = self.touched[self::set(row)].len();
-            self.hash(row[PROCESS], row[HEAD..][..count].iter().copied())
-        };
-        places.insert_unique(first, known, hash);
-        self.places = places;
         known
     }
 
@@ -252,16 +232,8 @@ impl Memory {
     }
 }
 
-/// The number of the set of variables that were touched.
-#[inline]
-fn set(row: &[u32]) -> usize {
-    (row[TOUCHED] & !END) as usize
-}
-
-/// Whether the variables that were touched have the same values in a row and in a state.
-#[inline]
-fn is_at(row: &[u32], touched: &[u16], state: &Row) -> bool {
-    touched.iter().zip(&row[HEAD..]).all(|(v, value)| state[*v as usize] == *value)
+fn bit(set: usize) -> u32 {
+    1 << (set % 32)
 }
 
 /// The ways of a process.
@@ -274,7 +246,7 @@ impl<'m> Iterator for Ways<'m> {
     /// The components that it changes, and by how much the key.
     type Item = (&'m [[u32; 2]], Key);
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         self.left = self.left.checked_sub(1)?;
         let [count, a, b, c, rest @ ..] = self.rest else { return None };

@@ -9,6 +9,20 @@ use crate::key::Key;
 /// A state: a number for each component. Equal numbers stand for equal values.
 pub type Row = [u32];
 
+/// How many components [`differences`] compares.
+pub(crate) const LANES: usize = 32;
+
+/// Where parts of two states differ. They are compared without branches, which no processor could predict.
+#[inline]
+pub(crate) fn differences(one: &Row, other: &Row) -> impl Iterator<Item = usize> {
+    let mut left = one.iter().zip(other).rev().fold(0_u32, |bits, (a, b)| bits << 1 | u32::from(a != b));
+    std::iter::from_fn(move || {
+        let at = left.trailing_zeros() as usize;
+        left &= left.checked_sub(1)?;
+        Some(at)
+    })
+}
+
 /// A transition system.
 pub trait System: Sync {
     /// What explores it in one thread.

@@ -44,6 +44,7 @@ const IS_STATE: u128 = 1;
 
 impl Found {
     /// A state; nothing comes before an initial one.
+    #[inline]
     pub(crate) fn new(key: Key, from: Option<Key>) -> Self {
         let from = from.map_or(0, |key| (key.bits() >> (u128::BITS - REST + TAG)).max(1));
         Self(key.bits() >> REST << REST | from << TAG | IS_STATE)

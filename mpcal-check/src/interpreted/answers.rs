@@ -25,8 +25,6 @@ const ROOM: usize = 1 << 18;
 pub(super) struct Answers {
     known: Vec<Known>,
     columns: Vec<Column>,
-    /// The numbers of what the present test looks at.
-    numbers: Vec<u32>,
 }
 
 /// What is known of a test.
@@ -37,6 +35,9 @@ struct Known {
     parts: Vec<Part>,
     /// Where these are.
     looks: Vec<Look>,
+    /// What was there when it was asked last, and the answer: neighbouring states differ in little.
+    numbers: Vec<u32>,
+    last: Option<bool>,
     answers: HashMap<Key, bool, FixedState>,
     found: u64,
     missed: u64,
@@ -66,11 +67,7 @@ const UNKNOWN: u32 = u32::MAX;
 
 impl Answers {
     pub(super) fn new(shared: &Shared) -> Self {
-        Self {
-            known: shared.tests.iter().map(|_| Known::default()).collect(),
-            columns: Vec::new(),
-            numbers: Vec::new(),
-        }
+        Self { known: shared.tests.iter().map(|_| Known::default()).collect(), columns: Vec::new() }
     }
 
     /// Whether all of some tests hold of a step, or of its first state; the first that does not.
@@ -82,12 +79,14 @@ impl Answers {
         states: [&Row; 2],
     ) -> Result<Option<usize>, Failure> {
         for test in tests.iter().copied() {
-            let key = self.key(engine, test, states);
             let known = &mut self.known[test];
-            let holds = match known.answers.get(&key) {
+            if known.look(engine, &mut self.columns, states) {
+                known.last = known.answers.get(&Key::of_numbers(&known.numbers)).copied();
+            }
+            let holds = match known.last {
                 Some(holds) => {
                     known.found += 1;
-                    *holds
+                    holds
                 }
                 None => self.evaluate(shared, engine, test, states)?,
             };
@@ -102,6 +101,7 @@ impl Answers {
         let Test { name, what } = &shared.tests[test];
         let Judged { holds, touched, parts } = match what {
             What::State(p) => engine.see(states[0], |seen| shared.program.judge(p, seen)),
+            What::Idle => engine.see(states[0], |seen| shared.program.may_idle(seen)),
             What::Step(a, v) => {
                 engine.see_step(states, |now, next| shared.program.judge_step(a, v.as_ref(), now, next))
             }
@@ -119,24 +119,12 @@ impl Answers {
         if known.widen(touched, parts) || known.answers.len() == ROOM {
             known.answers.clear();
             known.looks = known.find_looks(shared, engine, &mut self.columns);
+            known.numbers = vec![UNKNOWN; known.looks.len()];
+            known.look(engine, &mut self.columns, states);
         }
-        let key = self.key(engine, test, states);
-        self.known[test].answers.insert(key, holds);
+        known.answers.insert(Key::of_numbers(&known.numbers), holds);
+        known.last = Some(holds);
         Ok(holds)
-    }
-
-    /// What stands for all that a test looks at.
-    fn key(&mut self, engine: &Engine, test: usize, states: [&Row; 2]) -> Key {
-        self.numbers.clear();
-        self.numbers.extend(self.known[test].looks.iter().map(|look| {
-            let number = states[usize::from(look.is_primed)][look.component];
-            let Some(column) = look.column else { return number };
-            match self.columns[column].numbers.get(number as usize) {
-                None | Some(&UNKNOWN) => number_parts(engine, &mut self.columns, column, number),
-                Some(known) => *known,
-            }
-        }));
-        Key::of_numbers(&self.numbers)
     }
 }
 
@@ -154,6 +142,20 @@ fn number_parts(engine: &Engine, columns: &mut [Column], wanted: usize, state: u
 }
 
 impl Known {
+    /// Takes down the numbers that the test depends on; whether any has changed.
+    fn look(&mut self, engine: &Engine, columns: &mut [Column], states: [&Row; 2]) -> bool {
+        let mut has_changed = false;
+        for (look, last) in self.looks.iter().zip(&mut self.numbers) {
+            let whole = states[usize::from(look.is_primed)][look.component];
+            let number = look.column.map_or(whole, |column| match columns[column].numbers.get(whole as usize) {
+                None | Some(&UNKNOWN) => number_parts(engine, columns, column, whole),
+                Some(known) => *known,
+            });
+            has_changed |= std::mem::replace(last, number) != number;
+        }
+        has_changed
+    }
+
     /// Takes in what an evaluation has looked at; whether any of it is new.
     fn widen(&mut self, touched: Vec<u16>, mut parts: Vec<Part>) -> bool {
         let before = self.touched.len() + self.parts.len();

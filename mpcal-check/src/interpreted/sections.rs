@@ -1,9 +1,9 @@
 //! The steps of a model and the questions of its configuration, in one thread.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use mpcal_compiler::interpret::{Arm, Branch, Fairness, Process, Seen};
 use mpcal_compiler::{Sources, Span};
 use mpcal_values::{EvalError, Value};
@@ -58,10 +58,8 @@ impl Judge {
         Ok(!is_beyond && self.first_false(|shared| &shared.constraints, [state; 2])?.is_none())
     }
 
-    fn may_idle(&self, state: &Row) -> Result<bool, Failure> {
-        let program = &self.shared.program;
-        let evaluation = |fault| self.shared.evaluation(&"the specification".into(), &fault);
-        Ok(program.has_idle() && self.engine.see(state, |seen| program.may_idle(seen)).map_err(evaluation)?)
+    fn may_idle(&mut self, state: &Row) -> Result<bool, Failure> {
+        Ok(self.shared.idle.is_some() && self.first_false(|shared| shared.idle.as_slice(), [state; 2])?.is_none())
     }
 
     fn check(&mut self, state: &Row) -> Result<(), Failure> {
@@ -120,9 +118,9 @@ impl Sections {
         let (engine, answers) = (Engine::new(shared)?, Answers::new(shared));
         Ok(Self {
             judge: Judge { shared: shared.clone(), engine, answers, images: Images::default() },
-            memories: Memories::new(shared.processes.len(), exchange),
+            memories: Memories::new(shared.component(0)..shared.component(shared.processes.len()), exchange),
             shown: *shown,
-            branches: HashMap::new(),
+            branches: HashMap::default(),
             next: Vec::new(),
         })
     }
@@ -159,7 +157,10 @@ impl Sections {
 
 impl Worker for Sections {
     fn key(&mut self, state: &Row) -> Key {
-        self.judge.key(state)
+        match self.judge.shared.identity.is_plain() {
+            true => self.memories.enter(state),
+            false => self.judge.key(state),
+        }
     }
 
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
@@ -185,8 +186,9 @@ impl Worker for Sections {
             state.clone_into(&mut self.next);
         }
         let mut may_end = true;
-        for (n, own) in state[shared.component(0)..][..shared.processes.len()].iter().enumerate() {
-            let known = self.memories.outcomes(n, *own, state, || self.judge.engine.run(n, state));
+        self.memories.enter(state);
+        for n in 0..shared.processes.len() {
+            let known = self.memories.outcomes(n, || self.judge.engine.run(n, state));
             for (way, (components, by)) in (0..).zip(known.ways) {
                 let (action, change) = (Action { process: n as u32, way }, Change { components, key: key.changed(by) });
                 match is_plain {
@@ -257,7 +259,7 @@ impl Worker for Sections {
     fn taken(&self) -> Vec<(String, String, u64)> {
         let (Shared { program, sources, first, .. }, mut found) = (&*self.judge.shared, Vec::new());
         for (n, (first, memory)) in first.iter().zip(self.memories.of_process()).enumerate() {
-            let mut counts = HashMap::<&str, u64>::new();
+            let mut counts = HashMap::<&str, u64>::default();
             for (state, count) in memory.taken().filter(|(_, count)| *count > 0) {
                 *counts.entry(self.judge.engine.label(n, state)).or_default() += count;
             }

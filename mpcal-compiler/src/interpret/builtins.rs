@@ -22,6 +22,9 @@ impl<'r> Run<'r> {
             }
             _ if op.id == Op::Prime => self.after(&args[0]),
             _ if op.id == Op::Unchanged => {
+                if matches!(self.states, Some((now, Some(next))) if std::ptr::eq(now, next)) {
+                    return Ok(Value::Bool(true));
+                }
                 let same = self.eval(&args[0])?.equal(&self.after(&args[0])?);
                 from_runtime(same).map(Value::Bool)
             }

@@ -174,7 +174,7 @@ impl Program {
     pub fn judge(&self, predicate: &Predicate, state: &Seen<'_>) -> Judged {
         let run = Run::of_states(self, state, None);
         let holds = run.judge(predicate);
-        Judged { holds, touched: run.touched(), parts: run.parts.take() }
+        run.judged(holds)
     }
 
     /// What is asked for its value has this one in a state.
@@ -207,17 +207,15 @@ impl Program {
             Some(v) if !is_one => from_runtime(run.eval(v)?.equal(&run.after(v)?)),
             _ => Ok(is_one),
         });
-        Judged { holds, touched: run.touched(), parts: run.parts.take() }
+        run.judged(holds)
     }
 
     /// Whether the specification allows a step from a state that changes nothing, besides those of the block.
-    ///
-    /// # Errors
-    /// If that cannot be evaluated.
-    pub fn may_idle(&self, state: &Seen<'_>) -> Result<bool, Fault> {
+    #[must_use]
+    pub fn may_idle(&self, state: &Seen<'_>) -> Judged {
         let run = Run::of_states(self, state, Some(state));
         let idle = self.specification().map_or(&[][..], |specification| &specification.idle);
-        idle.iter().try_fold(false, |may, idle| Ok(may || run.truth(idle)?))
+        run.judged(idle.iter().try_fold(false, |may, idle| Ok(may || run.truth(idle)?)))
     }
 
     /// Whether the specification has steps that change nothing.
@@ -269,6 +267,10 @@ impl<'r> Run<'r> {
     fn judge(&self, predicate: &Predicate) -> Eval<bool> {
         self.give(&predicate.given);
         self.truth(self.program.predicate(predicate).ok_or("nothing is asked")?)
+    }
+
+    fn judged(&self, holds: Eval<bool>) -> Judged {
+        Judged { holds, touched: self.touched(), parts: self.parts.take() }
     }
 
     fn touch_part(&self, part: Part) {
