@@ -100,7 +100,7 @@ impl Batch {
         }
         *recent = key;
         self.found.push(Found::new(change.key, Some(from)));
-        // They are too few for a call of `memcpy`.
+        // Too few to be worth a call to `memcpy`.
         change.components.iter().for_each(|change| self.changes.push(*change));
         self.from.push((at as u32, self.changes.len() as u32));
     }
@@ -254,7 +254,8 @@ where
             unkept = kept.err().map(|error| format!("{}: {error}", file.display()));
         }
     }
-    search.dump.take().map_or(Ok(()), |dump| dump.into_inner().finish())?;
+    let unkept =
+        unkept.or(search.dump.take().and_then(|dump| dump.into_inner().finish().err()).map(|error| error.to_string()));
     // Before the steps of a counterexample are taken again.
     let taken = taken(&workers);
     let failure = search.failure.lock().take();

@@ -9,8 +9,17 @@ use crate::system::Row;
 pub struct Code {
     /// How many components of a state are variables in cells; processes follow them.
     pub(crate) cell_count: usize,
+    pub(crate) text: &'static str,
     pub(crate) initial: Vec<Vec<u32>>,
     pub(crate) machine: Box<dyn Fn() -> Result<Box<dyn Machine>, EvalError> + Send + Sync>,
+}
+
+impl Code {
+    /// The same with its text, so that it resumes no search of other code for the same model.
+    #[must_use]
+    pub fn with_text(self, text: &'static str) -> Self {
+        Self { text, ..self }
+    }
 }
 
 /// Runs the code in one thread. Numbers stand for the same values in all threads.

@@ -107,14 +107,21 @@ impl Interpreted {
     /// The report of what is wrong with the model, or that the code does not start in the same states.
     pub fn with_code(compilation: &Compilation, code: Code) -> Result<Self, String> {
         let system = Self::of(compilation, Some(code))?;
-        if let Some(name) = system.shared.program.ambiguous_procedure() {
-            return Err(format!(
-                "error: the procedure {name} is called with different `ref`s, and the configuration needs to tell these calls \
-                 apart; only the interpreter can"
-            ));
-        }
+        system.check_compilable()?;
         Engine::new(&system.shared).and_then(|engine| engine.check_start()).map_err(|why| format!("error: {why}"))?;
         Ok(system)
+    }
+
+    /// Checks that the configuration can be answered for generated code.
+    ///
+    /// # Errors
+    /// If it looks into a procedure of which the translation knows more than the code does.
+    pub fn check_compilable(&self) -> Result<(), String> {
+        let program = &self.shared.program;
+        let Some((name, why)) = program.hidden_procedure().filter(|_| program.asks_about_procedures()) else {
+            return Ok(());
+        };
+        Err(format!("error: only the interpreter can answer this configuration: it looks into the procedure {name}, which {why}"))
     }
 
     /// Shows states as the `ALIAS` of the configuration says, if it has one.
@@ -210,7 +217,7 @@ impl Interpreted {
     /// Explores it, as [`check`] does.
     ///
     /// # Errors
-    /// As of that.
+    /// The same as [`check`].
     pub fn check(&self, search: &Search, tell: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
         check(self, &self.properties, search, tell)
     }

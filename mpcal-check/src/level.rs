@@ -1,6 +1,6 @@
 //! The states of one level, in blocks. A thread takes one at a time, and gives back its memory when it is explored.
 //!
-//! Neighbours differ in little: a state is kept as what differs from the one before it. Blocks that do not fit into memory are
+//! Neighbours differ little: a state is kept as what differs from the one before it. Blocks that do not fit into memory are
 //! in a file.
 //!
 //! ```text

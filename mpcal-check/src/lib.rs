@@ -16,7 +16,7 @@
 //!   that a process has for itself. What a number stands for is known to the system alone.
 //! * `Compiled`, of the feature `runtime`: the system that generated code is.
 //! * `Interpreted`, of the feature `interpret`: the system that a model is as it is written, with what its configuration asks.
-//!   Given the generated `Code`, it has that take the steps.
+//!   Given the generated `Code`, it lets that code take the steps.
 //! * [`check`]: explores a system and looks at its properties.
 //! * `replay`, of the feature `runtime`: whether generated code can take the steps of a counterexample.
 //! * `trace`, of the feature `interpret`: whether a behaviour of a model explains what was recorded of a running system.

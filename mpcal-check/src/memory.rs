@@ -92,7 +92,7 @@ pub(crate) struct Memory {
     rows: Rows,
     /// The one row of all states in which the process can do nothing, which are most.
     blocked: Option<Known>,
-    /// What was asked for last: neighbouring states differ in little.
+    /// What was asked for last: neighbouring states differ little.
     last: Option<Place>,
     failures: HashMap<Known, Failure, FixedState>,
 }

@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use mpcal_values::Value;
 
 use crate::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::resolve::Override;
 use crate::resolved::{Definition, Expr, ExprKind, Literal, Model, Role};
 use crate::source::{Source, Span};
 use crate::symbol::Symbol;
@@ -20,7 +21,7 @@ use crate::syntax::lex::{lex, Token, TokenKind, Until};
 pub struct Configuration {
     given: HashMap<Symbol, Literal>,
     /// `Nat <- Small`: names, with the operators in their places.
-    pub(crate) replaced: Vec<(Symbol, Symbol)>,
+    pub(crate) replaced: Vec<Override>,
     /// The names in the other sections.
     named: Vec<Named>,
     /// `CHECK_DEADLOCK`
@@ -48,7 +49,7 @@ impl Configuration {
     #[must_use]
     pub fn constants(&self) -> String {
         let given = self.values().map(|(name, value)| format!("  {name} = {value}\n"));
-        let replaced = self.replaced.iter().map(|(name, operator)| format!("  {name} <- {operator}\n"));
+        let replaced = self.replaced.iter().map(|Override { name, by, .. }| format!("  {name} <- {by}\n"));
         let mut lines: Vec<String> = given.chain(replaced).collect();
         lines.sort();
         if lines.is_empty() {
@@ -130,6 +131,8 @@ impl Configuration {
             };
             questions.push((role, *name, *span));
         }
+        // What is wrong in an alias is forgiven, so it must not be the first to use a definition.
+        questions.sort_by_key(|(role, ..)| *role == Role::Alias);
         questions
     }
 }
@@ -186,7 +189,7 @@ pub fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
                 }
                 Some("<-") => {
                     let to = parser.next().map_or("", |t| source.slice(t.span));
-                    found.replaced.push((word.into(), to.into()));
+                    found.replaced.push(Override { name: word.into(), by: to.into(), span: token.span });
                 }
                 _ => {
                     out.push(no_value(token.span, word));

@@ -10,6 +10,7 @@ mod let_instance;
 mod modules;
 mod names;
 mod questions;
+mod replace;
 mod specification;
 mod stmt;
 
@@ -25,6 +26,7 @@ use crate::resolved::{
 use crate::source::{Sources, Span};
 use crate::symbol::Symbol;
 
+pub use self::replace::Override;
 pub use questions::Asked;
 pub(crate) use stmt::each_expr;
 
@@ -83,6 +85,7 @@ struct Resolver<'a, 'd> {
     in_definition: bool,
     /// What names of the translation stand for, where a question may mention them.
     observed: HashMap<Symbol, VariableId>,
+    overrides: Vec<Override>,
     out: &'d mut Diagnostics,
 }
 
@@ -108,7 +111,7 @@ pub fn resolve(
     own: &Module,
     modules: &[Module],
     block: &Block,
-    replaced: &[(Symbol, Symbol)],
+    replaced: &[Override],
     asked: Option<&Asked<'_>>,
     out: &mut Diagnostics,
 ) -> Model {
@@ -136,6 +139,7 @@ pub fn resolve(
         in_mapping: None,
         in_definition: false,
         observed: HashMap::new(),
+        overrides: replaced.to_vec(),
         out,
     };
     cx.env = cx.enter(own, &block.definitions);
@@ -154,9 +158,15 @@ pub fn resolve(
             cx.out.truncate(before);
         }
     }
-    replaced.iter().for_each(|(name, by)| cx.replace(name, by));
-    if let Some(asked) = asked {
-        cx.questions(asked);
+    let (mut pending, before) = (replaced.to_vec(), cx.out.len());
+    cx.replace_used(&mut pending);
+    match asked {
+        Some(asked) => {
+            cx.questions(asked);
+            cx.replace_used(&mut pending);
+        }
+        // Only a checker must understand all of a configuration.
+        None => cx.out.truncate(before),
     }
     cx.model
 }

@@ -114,7 +114,7 @@ impl Verify {
             }
             Some(_) => {
                 let message =
-                    "the model has changed while it was compiled, or the checkout since this command was installed";
+                    "the model has changed while it was being compiled, or the checkout since this command was installed";
                 let help = "try again; after an update of the checkout, run `cargo install --path mpcal-build` there";
                 return report::refuse(format, Some(&self.file), message, Some(help));
             }
@@ -134,7 +134,7 @@ impl Verify {
             report::show(compilation.sources(), &compilation.diagnostics(), format);
             return Err(Exit::Fault);
         };
-        let explorable = mpcal_compiler::with_stack(|| Interpreted::new(&compilation).map(drop));
+        let explorable = mpcal_compiler::with_stack(|| Interpreted::new(&compilation)?.check_compilable());
         explorable.map_err(|why| report::at_fault(format, &self.file, &why))?;
         Ok(rust.to_owned())
     }
@@ -161,13 +161,14 @@ impl Verify {
         interrupted.map_err(|error| refuse(error.to_string()))?;
         let found = mpcal_compiler::with_stack(|| {
             let system = match linked {
-                Some(linked) => {
-                    Interpreted::with_code(&compilation, (linked.code)().map_err(|error| error.to_string())?)?
-                }
+                Some(linked) => Interpreted::with_code(
+                    &compilation,
+                    (linked.code)().map_err(|error| error.to_string())?.with_text(linked.rust),
+                )?,
                 None => Interpreted::new(&compilation)?,
             };
-            // A test needs the states as they are.
-            let system = system.alias(self.test.is_none()).count_branches(self.branches);
+            // A test and a trace for other tools need the states as they are.
+            let system = system.alias(self.test.is_none() && self.itf.is_none()).count_branches(self.branches);
             let found = system.check(&search, &|progress| tell(progress, format)).map_err(|error| error.to_string());
             end_progress();
             let found = found?;

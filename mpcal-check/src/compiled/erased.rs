@@ -18,6 +18,7 @@ impl Code {
         let system = Compiled::<M>::new(constants, Vec::new(), Vec::new())?;
         Ok(Self {
             cell_count: system.worker()?.components.variables.len(),
+            text: "",
             initial: system.initial()?.chunks(system.width().max(1)).map(<[u32]>::to_vec).collect(),
             machine: Box::new(move || Ok(Box::new(system.worker()?.components))),
         })

@@ -35,7 +35,7 @@ struct Known {
     parts: Vec<Part>,
     /// Where these are.
     looks: Vec<Look>,
-    /// What was there when it was asked last, and the answer: neighbouring states differ in little.
+    /// What was there when it was asked last, and the answer: neighbouring states differ little.
     numbers: Vec<u32>,
     last: Option<bool>,
     answers: HashMap<Key, bool, FixedState>,
@@ -70,7 +70,7 @@ impl Answers {
         Self { known: shared.tests.iter().map(|_| Known::default()).collect(), columns: Vec::new() }
     }
 
-    /// Whether all of some tests hold of a step, or of its first state; the first that does not.
+    /// The first of some tests that is false of a step, or of its first state.
     pub(super) fn first_false(
         &mut self,
         shared: &Shared,

@@ -13,7 +13,7 @@ use crate::code::Machine;
 use crate::memory::Outcomes;
 use crate::system::Row;
 
-/// That of one thread.
+/// One thread's engine.
 pub(super) struct Engine {
     shared: Arc<Shared>,
     generated: Option<Generated>,
@@ -21,13 +21,13 @@ pub(super) struct Engine {
 
 struct Generated {
     machine: Box<dyn Machine>,
-    /// Whose the cells behind the global variables are.
+    /// The owners of the cells that follow the global variables.
     cells: Vec<(usize, Part)>,
     /// The state that was looked at last, and the one after it.
     mirrors: RefCell<[Mirror; 2]>,
 }
 
-/// A state of generated code in dynamic values. The next one that is looked at differs in little.
+/// A state of generated code in dynamic values. The next one that is looked at differs little.
 #[derive(Clone)]
 struct Mirror {
     numbers: Vec<Option<u32>>,

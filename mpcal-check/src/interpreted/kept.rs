@@ -3,17 +3,17 @@
 use mpcal_values::Value;
 
 use super::Shared;
-use crate::key::Key;
+use crate::key::{checksum, Key};
 
 /// The hash of the model, and the values of each component, by their numbers: those of the interpreter, and those of
 /// generated code if that takes the steps.
-type Kept = ([u32; 3], Vec<Vec<Value>>, Option<Vec<Vec<u8>>>);
+type Kept = ([u32; 3], Vec<Vec<Value>>, Option<(u64, Vec<Vec<u8>>)>);
 
 pub(super) fn keep(shared: &Shared) -> Option<Vec<u8>> {
     let globals = shared.globals.iter().map(|values| values.all().cloned().collect());
     let processes = shared.processes.iter().map(|states| states.all().map(|process| process.to_value()).collect());
     let typed = match &shared.code {
-        Some(code) => Some((code.machine)().ok()?.keep()?),
+        Some(code) => Some((checksum(code.text.as_bytes()), (code.machine)().ok()?.keep()?)),
         None => None,
     };
     let kept: Kept = (model(shared), globals.chain(processes).collect(), typed);
@@ -40,7 +40,10 @@ pub(super) fn recall(shared: &Shared, kept: &[u8], greatest: &[u32]) -> Result<(
     }
     let counts = match (&shared.code, typed) {
         (None, None) => values.iter().map(Vec::len).collect(),
-        (Some(code), Some(typed)) => {
+        (Some(code), Some((text, _))) if text != checksum(code.text.as_bytes()) => {
+            return Err("the model compiled to other code then".to_owned())
+        }
+        (Some(code), Some((_, typed))) => {
             (code.machine)().ok().and_then(|machine| machine.recall(&typed)).ok_or_else(unlike)?
         }
         (None, Some(_)) => return Err("that search ran the compiled code".to_owned()),

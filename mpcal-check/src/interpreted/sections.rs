@@ -249,7 +249,9 @@ impl Worker for Sections {
     }
 
     fn variables(&self, state: &Row) -> Vec<Component> {
-        let variables = self.judge.engine.see(state, |seen| self.judge.shared.program.translated(seen));
+        let Shared { program, code, .. } = &*self.judge.shared;
+        let with_procedures = code.is_none() || program.hidden_procedure().is_none();
+        let variables = self.judge.engine.see(state, |seen| program.translated(seen, with_procedures));
         variables
             .into_iter()
             .map(|(name, value)| Component { name: name.to_owned(), value: Held::Value(value) })

@@ -1,10 +1,12 @@
 //! What the bound names of an evaluation stand for.
 
-use mpcal_values::Value;
+use std::ops::ControlFlow;
 
-use super::evaluate::Eval;
+use mpcal_values::{Set, Value};
+
+use super::evaluate::{index, Eval, Run};
 use crate::operators::Operator;
-use crate::resolved::{BoundId, Expr};
+use crate::resolved::{Binding, BoundId, Expr, LetDefinition};
 
 /// What a bound name stands for.
 #[derive(Clone)]
@@ -49,5 +51,74 @@ impl<'r> Bounds<'r> {
             self.meanings.push(Bound::Unset);
         }
         std::mem::replace(&mut self.meanings[*place as usize], bound)
+    }
+}
+
+impl<'r> Run<'r> {
+    /// Does something where a name stands for something.
+    pub(super) fn with<T>(&self, id: BoundId, bound: Bound<'r>, work: impl FnOnce() -> T) -> T {
+        let before = self.bind(id, bound);
+        let done = work();
+        self.bind(id, before);
+        done
+    }
+
+    /// Does something where names stand for these, one after the other.
+    pub(super) fn with_all<T>(&self, bounds: Vec<(BoundId, Bound<'r>)>, work: impl FnOnce() -> T) -> T {
+        let before: Vec<_> = bounds.into_iter().map(|(id, bound)| (id, self.bind(id, bound))).collect();
+        let done = work();
+        before.into_iter().rev().for_each(|(id, bound)| drop(self.bind(id, bound)));
+        done
+    }
+
+    /// Does something inside a `LET`.
+    pub(super) fn with_definitions<T>(&self, definitions: &'r [LetDefinition], work: impl FnOnce() -> T) -> T {
+        let meaning = |d: &'r LetDefinition| match d.parameters.is_empty() {
+            true => Bound::Late(&d.body),
+            false => Bound::Operator(&d.parameters, &d.body),
+        };
+        self.with_all(definitions.iter().map(|d| (d.bound, meaning(d))).collect(), work)
+    }
+
+    /// Calls `f` with every way to bind the names of bindings: with the elements, where they are bound.
+    pub(super) fn each(
+        &self,
+        bindings: &'r [Binding],
+        f: &mut dyn FnMut(&[Value]) -> Eval<ControlFlow<()>>,
+    ) -> Eval<()> {
+        let mut groups: Vec<(Set<Value>, &'r [BoundId], bool)> = Vec::new();
+        for b in bindings {
+            let set = self.set(&b.set)?;
+            if b.tuple {
+                groups.push((set, &b.names, true));
+            } else {
+                groups.extend(b.names.chunks(1).map(|name| (set.clone(), name, false)));
+            }
+        }
+        self.each_of(&groups, &mut Vec::new(), f).map(drop)
+    }
+
+    fn each_of(
+        &self,
+        groups: &[(Set<Value>, &'r [BoundId], bool)],
+        key: &mut Vec<Value>,
+        f: &mut dyn FnMut(&[Value]) -> Eval<ControlFlow<()>>,
+    ) -> Eval<ControlFlow<()>> {
+        let Some(((set, names, is_tuple), rest)) = groups.split_first() else { return f(key) };
+        for x in set.iter() {
+            key.push(x.clone());
+            let flow = if *is_tuple {
+                let part = |(n, name): (i64, &BoundId)| Ok((*name, Bound::Value(Ok(index(x, &Value::Int(n))?))));
+                let parts: Eval<Vec<_>> = (1..).zip(*names).map(part).collect();
+                parts.and_then(|parts| self.with_all(parts, || self.each_of(rest, key, f)))
+            } else {
+                self.with(names[0], Bound::Value(Ok(x.clone())), || self.each_of(rest, key, f))
+            };
+            key.pop();
+            if flow?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
     }
 }

@@ -5,7 +5,6 @@ use mpcal_values::{Data, EvalError, Function, Seq, Value};
 
 use super::bounds::Bound;
 use super::evaluate::{from_runtime, typed, Eval, Run};
-use super::membership::has_parts;
 use crate::operators::{Op, Operator, Runtime};
 use crate::resolved::Expr;
 
@@ -15,7 +14,7 @@ impl<'r> Run<'r> {
             // What is printed is not for a search.
             _ if op.id == Op::Print => self.eval(&args[1]),
             _ if op.id == Op::PrintT => Ok(Value::Bool(true)),
-            _ if op.id == Op::SubsetEq && has_parts(&args[1]) => {
+            _ if op.id == Op::SubsetEq && self.has_parts(&args[1]) => {
                 let inside = |x: &Value| self.membership(x, &args[1]);
                 let all = self.set(&args[0])?.iter().try_fold(true, |all, x| Ok(all && inside(x)?));
                 all.map(Value::Bool)

@@ -12,7 +12,7 @@ use super::explain::Recorded;
 use super::judge::{Part, Seen};
 use super::program::{nobody, Place, Process, Program};
 use super::section::{Counts, Way};
-use crate::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Step as PathStep, VariableId};
+use crate::resolved::{BoundId, Expr, ExprKind, OperatorId, Step as PathStep, VariableId};
 use crate::source::Span;
 
 /// Why there is no value.
@@ -278,22 +278,6 @@ impl<'r> Run<'r> {
         self.bounds.borrow_mut().replace(id, bound)
     }
 
-    /// Does something where a name stands for something.
-    fn with<T>(&self, id: BoundId, bound: Bound<'r>, work: impl FnOnce() -> T) -> T {
-        let before = self.bind(id, bound);
-        let done = work();
-        self.bind(id, before);
-        done
-    }
-
-    /// Does something where names stand for these, one after the other.
-    pub(super) fn with_all<T>(&self, bounds: Vec<(BoundId, Bound<'r>)>, work: impl FnOnce() -> T) -> T {
-        let before: Vec<_> = bounds.into_iter().map(|(id, bound)| (id, self.bind(id, bound))).collect();
-        let done = work();
-        before.into_iter().rev().for_each(|(id, bound)| drop(self.bind(id, bound)));
-        done
-    }
-
     pub(super) fn bound(&self, id: BoundId) -> Bound<'r> {
         self.bounds.borrow().get(id).clone()
     }
@@ -363,7 +347,7 @@ impl<'r> Run<'r> {
             ExprKind::Variable(id) => self.mentioned(*id),
             ExprKind::Bound(id) => self.bound_value(*id),
             ExprKind::Constant(id) => match self.program.model.constants[id.index()].replaced {
-                Some(by) => self.eval(&self.program.model.operators[by.index()].body),
+                Some(by) => self.call_operator(by, &[]),
                 None => Ok(self.program.constants[id.index()].clone()),
             },
             ExprKind::MappedVariable => {
@@ -373,22 +357,9 @@ impl<'r> Run<'r> {
             ExprKind::MappedValue => {
                 self.mapped.as_ref().and_then(|m| m.value.clone()).ok_or_else(|| "$value outside a write".into())
             }
-            ExprKind::Call(id, args) => {
-                let definition = &self.program.model.operators[id.index()];
-                let apply = || self.apply(&definition.parameters, &definition.body, args);
-                match self.program.fixed[id.index()].as_ref().filter(|_| self.counts.is_none()) {
-                    Some(fixed) => match fixed.get() {
-                        Some(value) => Ok(value.clone()),
-                        None => apply().map(|value| fixed.get_or_init(|| value).clone()),
-                    },
-                    None => apply(),
-                }
-            }
+            ExprKind::Call(id, args) => self.call_operator(*id, args),
             ExprKind::CallConstant(id, args) => match self.program.model.constants[id.index()].replaced {
-                Some(by) => {
-                    let definition = &self.program.model.operators[by.index()];
-                    self.apply(&definition.parameters, &definition.body, args)
-                }
+                Some(by) => self.call_operator(by, args),
                 None => {
                     let name = &self.program.model.constants[id.index()].name;
                     Err(format!("the configuration does not say what `{name}` is: `{name} <- Operator`").into())
@@ -485,13 +456,7 @@ impl<'r> Run<'r> {
                 }
                 other.as_ref().map_or_else(|| Err("no arm of a CASE is true".into()), |e| self.eval(e))
             }
-            ExprKind::Let(definitions, body) => {
-                let meaning = |d: &'r LetDefinition| match d.parameters.is_empty() {
-                    true => Bound::Late(&d.body),
-                    false => Bound::Operator(&d.parameters, &d.body),
-                };
-                self.with_all(definitions.iter().map(|d| (d.bound, meaning(d))).collect(), || self.eval(body))
-            }
+            ExprKind::Let(definitions, body) => self.with_definitions(definitions, || self.eval(body)),
             ExprKind::FunctionSet(a, b) => {
                 let all = from_runtime(rt::function_set(&self.set(a)?, &self.set(b)?))?;
                 Ok(Value::Set(all.iter().map(Data::to_value).collect()))
@@ -519,14 +484,37 @@ impl<'r> Run<'r> {
         }
     }
 
+    /// Applies an operator of the module; a constant one is evaluated once.
+    fn call_operator(&self, id: OperatorId, args: &'r [Expr]) -> Eval<Value> {
+        let definition = &self.program.model.operators[id.index()];
+        let apply = || self.apply(&definition.parameters, &definition.body, args);
+        let Some(fixed) = self.program.fixed[id.index()].as_ref().filter(|_| self.counts.is_none()) else {
+            return apply();
+        };
+        match fixed.get() {
+            Some(value) => Ok(value.clone()),
+            None => apply().map(|value| fixed.get_or_init(|| value).clone()),
+        }
+    }
+
     /// Applies an operator.
     fn apply(&self, parameters: &'r [BoundId], body: &'r Expr, args: &'r [Expr]) -> Eval<Value> {
+        self.with_arguments(parameters, args, || self.eval(body))
+    }
+
+    /// Does something inside an operator.
+    pub(super) fn with_arguments<T>(
+        &self,
+        parameters: &'r [BoundId],
+        args: &'r [Expr],
+        work: impl FnOnce() -> Eval<T>,
+    ) -> Eval<T> {
         if self.depth.get() > MAX_CALLS {
             return Err(format!("operators call each other {MAX_CALLS} deep").into());
         }
         let bounds = parameters.iter().zip(args).map(|(p, a)| (*p, self.argument(a))).collect();
         self.depth.set(self.depth.get() + 1);
-        let value = self.with_all(bounds, || self.eval(body));
+        let value = self.with_all(bounds, work);
         self.depth.set(self.depth.get() - 1);
         value
     }
@@ -564,47 +552,5 @@ impl<'r> Run<'r> {
             Some((_, Some(_))) if self.looks.get() > before => Bound::OfState(value, self.primed.get(), a),
             _ => Bound::Value(value),
         }
-    }
-
-    /// Calls `f` with every way to bind the names of bindings: with the elements, where they are bound.
-    pub(super) fn each(
-        &self,
-        bindings: &'r [Binding],
-        f: &mut dyn FnMut(&[Value]) -> Eval<ControlFlow<()>>,
-    ) -> Eval<()> {
-        let mut groups: Vec<(Set<Value>, &'r [BoundId], bool)> = Vec::new();
-        for b in bindings {
-            let set = self.set(&b.set)?;
-            if b.tuple {
-                groups.push((set, &b.names, true));
-            } else {
-                groups.extend(b.names.chunks(1).map(|name| (set.clone(), name, false)));
-            }
-        }
-        self.each_of(&groups, &mut Vec::new(), f).map(drop)
-    }
-
-    fn each_of(
-        &self,
-        groups: &[(Set<Value>, &'r [BoundId], bool)],
-        key: &mut Vec<Value>,
-        f: &mut dyn FnMut(&[Value]) -> Eval<ControlFlow<()>>,
-    ) -> Eval<ControlFlow<()>> {
-        let Some(((set, names, is_tuple), rest)) = groups.split_first() else { return f(key) };
-        for x in set.iter() {
-            key.push(x.clone());
-            let flow = if *is_tuple {
-                let part = |(n, name): (i64, &BoundId)| Ok((*name, Bound::Value(Ok(index(x, &Value::Int(n))?))));
-                let parts: Eval<Vec<_>> = (1..).zip(*names).map(part).collect();
-                parts.and_then(|parts| self.with_all(parts, || self.each_of(rest, key, f)))
-            } else {
-                self.with(names[0], Bound::Value(Ok(x.clone())), || self.each_of(rest, key, f))
-            };
-            key.pop();
-            if flow?.is_break() {
-                return Ok(ControlFlow::Break(()));
-            }
-        }
-        Ok(ControlFlow::Continue(()))
     }
 }

@@ -9,6 +9,7 @@ use mpcal_values::Value;
 use super::evaluate::index;
 use super::judge::Part;
 use super::program::{Frame, Pc, Place, Process, Program};
+use crate::normal::End;
 use crate::resolved::{Argument, Expr, ExprKind, Observation, Role, Steps, VariableId, VariableKind};
 
 impl Program {
@@ -53,27 +54,44 @@ impl Program {
         Some(Frame { procedure, locals, refs: BTreeMap::new(), return_to: pc(return_to.as_str()) })
     }
 
-    /// A procedure that the translation has several copies of, if the configuration needs to know which copy runs. Generated
-    /// code does not tell that.
+    /// A procedure of which the translation knows more than generated code does, and why.
     #[must_use]
-    pub fn ambiguous_procedure(&self) -> Option<&str> {
-        let mut questions = self.model.questions.clone()?;
-        let mut tells_copies = |e: &Expr| {
-            use Observation::{Everything, OfProcedure, ProgramCounter};
+    pub fn hidden_procedure(&self) -> Option<(&str, &'static str)> {
+        (0..).zip(&self.model.procedures).zip(&self.normal.procedures).find_map(|((n, procedure), body)| {
+            let mut ends_in_call = false;
+            for section in &body.sections {
+                section
+                    .block
+                    .each(&mut |block| ends_in_call |= matches!(block.end, End::Call(other, _, None) if other.0 != n));
+            }
+            let takes_values = procedure.parameters.iter().any(|p| self.model.variable(*p).kind == VariableKind::Value);
+            // The translation has a copy for each, and after such a call it keeps the parameters.
+            if self.names.copies.iter().filter(|copy| copy.of.0 == n).count() > 1 {
+                return Some((&*procedure.name, "is called with different `ref`s"));
+            }
+            (ends_in_call && takes_values).then_some((&*procedure.name, "ends in a call of another one"))
+        })
+    }
+
+    /// Whether an answer may depend on what happens inside procedures.
+    #[must_use]
+    pub fn asks_about_procedures(&self) -> bool {
+        let Some(mut questions) = self.model.questions.clone() else { return false };
+        let mut looks_inside = |e: &Expr| {
             let ExprKind::Variable(id) = e.kind else { return false };
-            matches!(self.place(id), Place::Observed(ProgramCounter | Everything | OfProcedure(..)))
+            matches!(self.place(id), Place::Observed(observation) if observation.looks_into_procedures())
         };
-        let matters = self.model.operators.iter().any(|operator| operator.body.any(&mut tells_copies))
-            || questions.exprs_mut().iter().any(|e| e.any(&mut tells_copies))
+        let mut fair = questions.specification.iter().flat_map(|specification| &specification.fair);
+        fair.any(|(steps, _)| matches!(steps, Steps::Inside(..)))
+            || self.model.operators.iter().any(|operator| operator.body.any(&mut looks_inside))
+            || questions.exprs_mut().iter().any(|e| e.any(&mut looks_inside))
             || questions.all.iter().any(|question| question.role == Role::Symmetry)
-            || questions
-                .specification
-                .iter()
-                .flat_map(|s| &s.fair)
-                .any(|(steps, _)| matches!(steps, Steps::Inside(..)));
-        let copies = &self.names.copies;
-        let copied = copies.iter().find(|copy| copies.iter().filter(|other| other.of == copy.of).count() > 1)?;
-        matters.then(|| &*self.model.procedures[copied.of.index()].name)
+    }
+}
+
+impl Observation {
+    pub(super) fn looks_into_procedures(self) -> bool {
+        matches!(self, Self::ProgramCounter | Self::Everything | Self::OfProcedure(..))
     }
 }
 

@@ -185,14 +185,17 @@ impl Program {
         Run::of_states(self, state, None).eval(self.predicate(asked).ok_or("nothing is asked")?)
     }
 
-    /// The variables of the translation in a state, except `stack`.
+    /// The variables of the translation in a state, except `stack`; `pc` and those of procedures only `with_procedures`.
     #[must_use]
-    pub fn translated(&self, state: &Seen<'_>) -> Vec<(&str, Value)> {
+    pub fn translated(&self, state: &Seen<'_>, with_procedures: bool) -> Vec<(&str, Value)> {
         let run = Run::of_states(self, state, None);
         let mut all: Vec<_> = self.globals().zip(state.globals.iter().copied().cloned()).collect();
         for Observed { name, what } in &self.names.observed {
             let is_variable = !matches!(what, Observation::Identifiers | Observation::Everything);
-            if is_variable && all.iter().all(|(known, _)| *known != &**name) {
+            if is_variable
+                && (with_procedures || !what.looks_into_procedures())
+                && all.iter().all(|(known, _)| *known != &**name)
+            {
                 all.extend(run.observe(*what).map(|value| (&**name, value)));
             }
         }

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use mpcal_values::Value;
 
 use super::evaluate::{Fault, Run};
+use super::membership::is_large;
 use crate::ast::Fairness;
 use crate::compilation::{Asked, Compilation};
 use crate::normal::{Body, End, Normal, Section};
@@ -19,8 +20,10 @@ pub struct Program {
     pub(super) model: Model,
     pub(super) normal: Normal,
     pub(super) constants: Vec<Value>,
-    /// The values of the operators that have the same one everywhere, once they are known.
+    /// The values of constant operators, once they are known.
     pub(super) fixed: Vec<Option<OnceLock<Value>>>,
+    /// Which operators are sets that a test for membership does not enumerate.
+    pub(super) large: Vec<bool>,
     /// Where each variable lives.
     places: Vec<Place>,
     /// What the translation calls what questions mention.
@@ -57,7 +60,7 @@ pub struct Process {
     pub(super) locals: BTreeMap<VariableId, Value>,
     pub(super) stack: Vec<Frame>,
     /// Parameters of procedures that ended in a call of another one, where they are not what they start with: the
-    /// translator leaves them as they are. Nobody reads them, but TLC tells states by them.
+    /// translator leaves them as they are. No step reads them, but TLC tells states by them.
     pub(super) left: BTreeMap<VariableId, Value>,
 }
 
@@ -145,7 +148,15 @@ impl Program {
         for (variable, observation) in model.questions.iter().flat_map(|questions| &questions.observed) {
             places[variable.index()] = Place::Observed(*observation);
         }
-        Ok(Self { fixed: fixed(&model), model, normal, constants, places, names: Names::default() })
+        Ok(Self {
+            fixed: fixed(&model),
+            large: operators_that(&model, is_large),
+            model,
+            normal,
+            constants,
+            places,
+            names: Names::default(),
+        })
     }
 
     /// A model with what its configuration asks of it, with the values that this gives to constants.
@@ -236,7 +247,8 @@ impl Program {
             None => Steps::Of(own.name),
             Some(frame) => match self.copy_of(process, frame) {
                 Some(copy) => Steps::Inside(own.name, self.names.copies[copy].name),
-                None => return declared,
+                None if specification.extends => return declared,
+                None => return Fairness::Unfair,
             },
         };
         let added = specification.fair.iter().filter(|(fair, _)| *fair == steps);
@@ -371,24 +383,29 @@ impl Program {
 
 /// Room for the value of each operator that has no parameters and depends on no state.
 fn fixed(model: &Model) -> Vec<Option<OnceLock<Value>>> {
-    let mut varies = vec![false; model.operators.len()];
-    loop {
-        let mut is_variable = |e: &Expr| match &e.kind {
+    let varies = operators_that(model, |body, varies| {
+        body.any(&mut |e| match &e.kind {
             ExprKind::Variable(_) | ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue => true,
             ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => varies[id.index()],
             ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => {
                 model.constants[id.index()].replaced.is_some_and(|by| varies[by.index()])
             }
             _ => false,
-        };
-        let next: Vec<_> = model.operators.iter().map(|operator| operator.body.any(&mut is_variable)).collect();
-        if next == varies {
-            let all = model.operators.iter().zip(varies);
-            return all
-                .map(|(operator, varies)| (operator.parameters.is_empty() && !varies).then(OnceLock::new))
-                .collect();
+        })
+    });
+    let all = model.operators.iter().zip(varies);
+    all.map(|(operator, varies)| (operator.parameters.is_empty() && !varies).then(OnceLock::new)).collect()
+}
+
+/// Which operators have a body with a property that it can inherit from other operators.
+fn operators_that(model: &Model, has: impl Fn(&Expr, &[bool]) -> bool) -> Vec<bool> {
+    let mut known = vec![false; model.operators.len()];
+    loop {
+        let next: Vec<_> = model.operators.iter().map(|operator| has(&operator.body, &known)).collect();
+        if next == known {
+            return known;
         }
-        varies = next;
+        known = next;
     }
 }
 

@@ -352,38 +352,6 @@ impl Resolver<'_, '_> {
         (self.in_mapping, self.in_definition) = (place.in_mapping, place.in_definition);
     }
 
-    /// Puts an operator in the place of another one, as TLC does where its configuration says `name <- by`. What
-    /// cannot be resolved stays as it is: TLC says more about it.
-    pub(super) fn replace(&mut self, name: &Symbol, by: &Symbol) {
-        let Some((env, Item::Definition(d, _))) = self.find(self.env, by) else { return };
-        let arity = d.parameters.len();
-        let old = self.find(self.env, name).map(|(_, item)| item);
-        let key = definition_key(by, arity);
-        let before = self.out.len();
-        let new = self.use_definition(env, &key);
-        if self.out.len() > before {
-            self.out.truncate(before);
-            return;
-        }
-        match old {
-            Some(Item::Definition(d, Some(old))) if d.parameters.len() == arity => {
-                let parameters = self.model.operators[old.index()].parameters.clone();
-                let span = self.model.operators[old.index()].span;
-                let args = parameters.iter().map(|p| self.node(ExprKind::Bound(*p), span)).collect();
-                self.model.operators[old.index()].body = self.node(ExprKind::Call(new, args), span);
-            }
-            Some(Item::Constant(id)) if self.model.constants[id.index()].arity == arity => {
-                self.model.constants[id.index()].replaced = Some(new);
-            }
-            Some(_) => {}
-            None => {
-                if let Some(op) = operators::call(name).filter(|op| op.fixity == Fixity::Call(arity)) {
-                    self.model.replaced.insert(op.name, new);
-                }
-            }
-        }
-    }
-
     /// Resolves a definition when it is used first.
     pub(super) fn use_definition(&mut self, env: EnvId, key: &str) -> OperatorId {
         let d = match self.find(env, key) {

@@ -51,7 +51,7 @@ impl<'a> Resolver<'a, '_> {
                 // That of the translation says what the block says.
                 Role::Specification if is_of_translation("Spec") => continue,
                 Role::Specification => {
-                    specification = Some(self.specification(name, *at, asked.procedures));
+                    specification = Some(self.specification(&self.overridden(*name), *at, asked.procedures));
                     continue;
                 }
                 Role::Init | Role::Next => {
@@ -85,7 +85,14 @@ impl<'a> Resolver<'a, '_> {
                 | Role::Symmetry
                 | Role::Alias => {}
             }
-            let clauses = self.question(*role, name, *at);
+            let before = self.out.len();
+            let clauses = self.question(*role, &self.overridden(*name), *at);
+            if *role == Role::Alias && self.out.len() > before {
+                self.out.truncate(before);
+                let why = "it mentions what only TLC knows, so states are shown as they are";
+                self.out.push(Diagnostic::warning("configuration", *at, "`ALIAS` is left out").because(why));
+                continue;
+            }
             all.push(Question { name: *name, role: *role, clauses });
         }
         self.model.questions = Some(Questions { all, observed, specification, own });
@@ -200,7 +207,7 @@ impl<'a> Resolver<'a, '_> {
 
     /// A definition, with arguments: what it says.
     fn named(&mut self, e: &ast::Expr, name: &Symbol, arguments: &[ast::Expr], parts: &mut Parts) {
-        let found = self.find(self.env, name);
+        let found = self.find(self.env, &self.overridden(*name));
         let Some((env, Item::Definition(d, _))) = found.filter(|_| parts.depth < MAX_DEPTH) else {
             return self.refuse(e, "no definition of a property has this name");
         };

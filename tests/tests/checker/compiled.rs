@@ -49,7 +49,7 @@ fn the_compiled_code_gives_the_answers_of_the_interpreter() {
 fn a_search_of_the_compiled_code_is_resumed_by_that_alone() {
     let directory = with_cargo();
     let verify = |arguments: &str| verify(directory.path(), "", &format!("--checkpoint HERE/kept {arguments}")).1;
-    assert!(!verify("--compiled --max-states 10").contains("25 distinct"));
+    assert!(verify("--compiled --max-states 10").contains(" 15 distinct"));
     assert!(verify("--resume").contains("that search ran the compiled code"));
     assert_eq!(verify("--compiled --resume"), "42 states generated, 25 distinct, depth 9");
 }
@@ -67,4 +67,19 @@ fn what_is_wrong_with_a_model_is_said_before_cargo_is_needed() {
 fn a_program_with_other_code_is_not_believed() {
     let (code, said) = verify(with_cargo().path(), "CONSTANT Rounds = 4", "--compiled");
     assert!(code == Some(2) && said.contains("has changed while"), "{said}");
+}
+
+#[test]
+fn what_generated_code_does_not_know_of_procedures_is_not_guessed() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let block = "variables x = 0; procedure F(u) { f: call G(); return; } procedure G() { g: return; }
+        process (p = 1) { a: call F(7); b: x := 1; }";
+    let model =
+        format!("---- MODULE m ----\nEXTENDS Sequences\n(* --mpcal M {{ {block} }} *)\nP == x = 1 => u[1] # 7\n====\n");
+    fs::write(directory.path().join("m.tla"), model).expect("it can be written");
+    fs::write(directory.path().join("m.cfg"), "INVARIANT P").expect("it can be written");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args(["verify", "--compiled", "m.tla"]).env("CARGO", "false").env("CARGO_TARGET_DIR", directory.path());
+    let said = text(&command.current_dir(directory.path()).output().expect("the command runs"));
+    assert!(said.contains("it looks into the procedure F, which ends in a call"), "{said}");
 }

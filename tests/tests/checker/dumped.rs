@@ -50,9 +50,10 @@ fn the_states_are_those_of_tlc() {
 /// A directory with a model, translated, the modules that it may need, and `run.cfg`.
 fn prepare(model: &Path) -> tempfile::TempDir {
     let directory = copy_of_models(&model.with_file_name(""));
-    for module in
-        [fixtures("models/modules"), root().join("mpcal-compiler/src/community")].iter().flat_map(|d| files(d, "tla"))
-    {
+    let modules =
+        [files(&fixtures("models/modules"), "tla"), files(&root().join("mpcal-compiler/src/community"), "tla")];
+    // Later versions of TLC need their own `TLCExt`.
+    for module in modules.concat().into_iter().filter(|module| name(module) != "TLCExt") {
         fs::copy(&module, directory.path().join(format!("{}.tla", name(&module)))).expect("it can be copied");
     }
     let config =

@@ -249,6 +249,8 @@ fn what_cannot_be_answered_is_refused() {
         ("P == x\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    x = 2\n"),
         ("", "SPECIFICATION Spec\nPROPERTY Termination", 0, "checked: Termination"),
         ("", "INIT Init\nNEXT Next\nPROPERTY Termination", 1, "property Termination is violated"),
+        ("P == [y |-> ENABLED Next]", "ALIAS P", 0, "`ALIAS` is left out"),
+        ("P == x = 1", "CONSTANT Init <- P", 1, "cannot replace `Init` by `P`"),
         ("P == x[1]", "SPECIFICATION Spec\nVIEW P", 1, "VIEW has no value"),
         ("P == x = 2", "SPECIFICATION Spec\nPOSTCONDITION P", 1, "`POSTCONDITION` is not supported"),
         ("P == <>(x = 2)\nV == x", "SPECIFICATION Spec\nPROPERTY P\nVIEW V", 1, "under a VIEW"),
@@ -307,6 +309,19 @@ fn what_was_missed_once_is_found() {
     let counts = "archetype W(ref y) { a: while (y < Limit) { y := y + 1; }; }
         variable x = 0; process (P = 1) == instance W(ref x);";
     for (extends, before, block, after, config, holds) in [
+        // Sets that cannot be enumerated, behind names.
+        ("", "", turns, "Even == {n \\in Nat : n % 2 = 0}\nP == x \\in Even", "INVARIANT P", false),
+        (
+            "",
+            "",
+            turns,
+            "R(k) == LET K == {k} IN [n : Nat, k : K]\nP == {[n |-> x, k |-> 1]} \\subseteq R(1)",
+            "INVARIANT P",
+            true,
+        ),
+        // Overrides of what only the questions use.
+        ("", "", turns, "S == 5\nZ == 0\nP == x + Z < 3", "CONSTANT Z <- S\nINVARIANT P", false),
+        ("", "", turns, "S == x = 5\nZ == TRUE\nP == <>Z", "CONSTANT Z <- S\nPROPERTY P", false),
         // What is asked of each process.
         ("", "", turns, "P == \\A p \\in ProcSet : <>(x = 5)", "PROPERTY P", false),
         ("", "", turns, "All(S) == <>(\\A p \\in S : pc[p] = \"b\")\nP == All(ProcSet)", "PROPERTY P", false),

@@ -260,7 +260,9 @@ fn published_algorithms_are_verified_as_by_tlc() {
     }
     let equal = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Equal(_))).count();
     println!("{} configurations, {equal} equal", verdicts.len());
-    assert!(equal > 0 && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Different(_))));
+    assert!(
+        3 * equal >= verdicts.len().max(1) && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Different(_)))
+    );
 }
 
 /// The module with the block, and in it the definitions of the module that is checked, if that is the same or extends it.
