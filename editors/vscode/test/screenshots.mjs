@@ -96,6 +96,13 @@ try {
     await page.locator('.markers-panel .monaco-list-row', { hasText: 'did you mean' }).dblclick();
     await page.locator('.squiggly-error').first().waitFor();
     await picture('problems');
+    // The quick fix corrects it.
+    await page.keyboard.press('Control+.');
+    await page.locator('.action-widget .monaco-list-row', { hasText: 'did you mean' }).waitFor();
+    await picture('fix');
+    await page.keyboard.press('Enter');
+    await page.locator('.markers-panel .monaco-list-row', { hasText: 'did you mean' }).waitFor({ state: 'hidden' });
+    await page.keyboard.press('Control+s');
 
     // Beginners are led from the installation to a run.
     await run('View: Close All Editors');
