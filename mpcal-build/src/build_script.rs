@@ -42,6 +42,7 @@ pub struct Config {
     pub(crate) deny: Vec<String>,
     no_multiple_writes: bool,
     in_macro: bool,
+    separate_tla: Option<String>,
 }
 
 /// A compiled model.
@@ -107,6 +108,17 @@ impl Config {
     /// Writes to this directory instead of `OUT_DIR`.
     pub fn out_dir(&mut self, directory: impl Into<PathBuf>) -> &mut Self {
         self.out_dir = Some(directory.into());
+        self
+    }
+
+    /// Makes [`build`](Self::build) and [`compile`](Self::compile) also write the model's TLA+ to `<module>.tla` next to
+    /// the model, as `mpcal-build tla --separate` does. The file is only written when it changes.
+    ///
+    /// ```no_run
+    /// mpcal_build::Config::new().separate_tla("LockSystem").build("lock.tla");
+    /// ```
+    pub fn separate_tla(&mut self, module: impl Into<String>) -> &mut Self {
+        self.separate_tla = Some(module.into());
         self
     }
 
@@ -266,12 +278,13 @@ impl Config {
 
     /// Compiles a model and writes its module, if it differs.
     fn write(&self, path: &Path) -> Result<Compiled, Error> {
-        let compiled = self.compile_file(path)?;
-        let target = self.target(path)?;
-        let same = fs::read_to_string(&target).is_ok_and(|old| old == compiled.rust);
-        if !same {
-            fs::write(&target, &compiled.rust).map_err(|e| Error::file(&target, &e))?;
+        let compilation = self.compilation(path)?;
+        let compiled = finish(&compilation)?;
+        if let Some(module) = &self.separate_tla {
+            let tla = compilation.separate_tla(module).ok_or_else(|| Error::text(compilation.report(false)))?;
+            write_if_changed(&separate_path(path, module)?, &tla)?;
         }
+        write_if_changed(&self.target(path)?, &compiled.rust)?;
         Ok(compiled)
     }
 
@@ -286,6 +299,22 @@ impl Config {
         let stem = path.file_stem().unwrap_or(path.as_os_str());
         Ok(directory.join(stem).with_extension("rs"))
     }
+}
+
+/// Where the separate TLA+ module of a model goes. A handwritten file in that place, such as the model, is an error.
+pub(crate) fn separate_path(model: &Path, module: &str) -> Result<PathBuf, Error> {
+    let path = model.with_file_name(format!("{module}.tla"));
+    if fs::read_to_string(&path).is_ok_and(|old| !old.contains(Compilation::GENERATED)) {
+        return Err(Error::file(&path, &io::Error::other("it was not generated; choose another name for the module")));
+    }
+    Ok(path)
+}
+
+fn write_if_changed(path: &Path, text: &str) -> Result<(), Error> {
+    if fs::read_to_string(path).is_ok_and(|old| old == text) {
+        return Ok(());
+    }
+    fs::write(path, text).map_err(|e| Error::file(path, &e))
 }
 
 /// Has cargo run the build script again when a file changes.

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use similar::TextDiff;
 
-use super::{report, Exit, MessageFormat};
+use super::{report, watch, Exit, MessageFormat};
+use crate::Config;
 
 /// What is done with a new text.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,9 +29,28 @@ pub(super) struct Rewrite {
     /// Write the new file to standard output instead.
     #[arg(long)]
     stdout: bool,
+    /// Keep running, and do it again whenever a module is saved.
+    #[arg(long, conflicts_with = "stdout")]
+    watch: bool,
 }
 
 impl Rewrite {
+    /// Rewrites each file, once or on every save. The worst outcome counts.
+    pub(super) fn each(
+        self,
+        files: &[PathBuf],
+        config: &Config,
+        format: MessageFormat,
+        rewrite: impl Fn(&Path) -> Result<(), Exit>,
+    ) -> Exit {
+        let all = || files.iter().filter_map(|file| rewrite(file).err()).max().unwrap_or(Exit::Fine);
+        if self.watch {
+            watch::on_each_save(files, config, format, all)
+        } else {
+            all()
+        }
+    }
+
     pub(super) fn mode(self) -> Mode {
         match (self.stdout, self.check) {
             (true, _) => Mode::Show,

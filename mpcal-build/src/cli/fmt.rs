@@ -25,8 +25,7 @@ pub(super) struct Fmt {
 
 impl Fmt {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let ends = self.files.iter().map(|f| self.one(f, config, format).map_or_else(|e| e, |()| Exit::Fine));
-        ends.max().unwrap_or(Exit::Fine)
+        self.rewrite.each(&self.files, config, format, |file| self.one(file, config, format))
     }
 
     fn one(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {

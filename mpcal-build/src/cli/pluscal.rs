@@ -11,6 +11,7 @@ use crate::Config;
 Examples:
   mpcal-build pluscal lock.tla            rewrite the region in the file
   mpcal-build pluscal --check lock.tla    exit 1 with a diff if it is stale
+  mpcal-build pluscal --watch lock.tla    rewrite it on every save
   mpcal-build pluscal --stdout lock.tla   show the whole file, change nothing")]
 pub(super) struct Pluscal {
     /// Modules to translate.
@@ -22,11 +23,7 @@ pub(super) struct Pluscal {
 
 impl Pluscal {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.files
-            .iter()
-            .map(|f| self.one(f, config, format).map_or_else(|e| e, |()| Exit::Fine))
-            .max()
-            .unwrap_or(Exit::Fine)
+        self.rewrite.each(&self.files, config, format, |file| self.one(file, config, format))
     }
 
     fn one(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {

@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use super::files::{directory, put, NewText, Rewrite};
+use super::files::{put, NewText, Rewrite};
 use super::{report, Exit, MessageFormat};
+use crate::build_script::separate_path;
 use crate::Config;
 
 #[derive(clap::Args)]
@@ -11,6 +12,7 @@ use crate::Config;
 Examples:
   mpcal-build tla lock.tla                          write it where pcal.trans would
   mpcal-build tla --check lock.tla                  exit 1 with a diff if it is stale
+  mpcal-build tla --watch lock.tla                  write it again on every save
   mpcal-build tla --separate LockSystem lock.tla    write LockSystem.tla, which extends lock
 
 The names and states are those that pcal.trans gives to what `mpcal-build pluscal` writes.")]
@@ -18,7 +20,7 @@ pub(super) struct Tla {
     /// Modules to translate.
     #[arg(required = true)]
     files: Vec<PathBuf>,
-    /// Write a module of its own, beside the model, which extends that of the model.
+    /// Leave the model untouched, and write a separate module next to it that extends it.
     #[arg(long, value_name = "MODULE")]
     separate: Option<String>,
     #[command(flatten)]
@@ -28,10 +30,9 @@ pub(super) struct Tla {
 impl Tla {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         if self.separate.is_some() && self.files.len() > 1 {
-            return report::refuse(format, None, "one module of its own is for one model", Some("give one file"));
+            return report::refuse(format, None, "`--separate` takes a single model", Some("give one file"));
         }
-        let all = self.files.iter().map(|f| self.one(f, config, format).map_or_else(|e| e, |()| Exit::Fine));
-        all.max().unwrap_or(Exit::Fine)
+        self.rewrite.each(&self.files, config, format, |file| self.one(file, config, format))
     }
 
     fn one(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
@@ -39,7 +40,7 @@ impl Tla {
         if let Some(module) = &self.separate {
             let compilation = report::ask(config, path, format, |c| c.separate_tla(module).is_some())?;
             let new = &compilation.separate_tla(module).ok_or(Exit::Fault)?;
-            let path = directory(path).join(format!("{module}.tla"));
+            let path = separate_path(path, module).map_err(|e| report::unreadable(format, &e))?;
             let old = std::fs::read_to_string(&path).unwrap_or_default();
             return put(&NewText { path: &path, old: &old, new, what: "translated" }, mode, format);
         }

@@ -1,11 +1,12 @@
-//! `mpcal-build watch FILE…`
+//! `mpcal-build watch FILE…`, and the loop behind `--watch`.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use super::{check::Check, files::print, Exit, MessageFormat};
+use super::files::{directory, print};
+use super::{check::Check, Exit, MessageFormat};
 use crate::Config;
 
 #[derive(clap::Args)]
@@ -25,23 +26,27 @@ const INTERVAL: Duration = Duration::from_millis(200);
 
 impl Watch {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let beside =
-            |file: &PathBuf| file.parent().filter(|d| !d.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned();
-        let named = self.files.iter().chain(&config.configuration);
-        let directories: Vec<PathBuf> = named.map(beside).chain(config.include.iter().cloned()).collect();
-        loop {
-            // What is saved while we check is seen afterwards.
-            let before = saved(&directories);
-            let exit = Check::of(self.files.clone()).run(config, format);
-            let outcome = if exit == Exit::Fine { "no errors" } else { "there are errors" };
-            if let (MessageFormat::Human, Err(exit)) =
-                (format, print(&format!("{outcome}; waiting for changes\n"), format))
-            {
-                return exit;
-            }
-            while saved(&directories) == before {
-                std::thread::sleep(INTERVAL);
-            }
+        on_each_save(&self.files, config, format, || Check::of(self.files.clone()).run(config, format))
+    }
+}
+
+/// Runs a command now, and again whenever a module or configuration that `files` may depend on is saved.
+pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFormat, run: impl Fn() -> Exit) -> Exit {
+    let beside = files.iter().chain(&config.configuration).map(|file| directory(file).to_owned());
+    let directories: Vec<PathBuf> = beside.chain(config.include.iter().cloned()).collect();
+    loop {
+        let before = saved(&directories);
+        let outcome = if run() == Exit::Fine { "no errors" } else { "there are errors" };
+        // A file was saved during the run, perhaps by the command itself, so the outcome may be stale.
+        if saved(&directories) != before {
+            std::thread::sleep(INTERVAL);
+            continue;
+        }
+        if let (MessageFormat::Human, Err(exit)) = (format, print(&format!("{outcome}; waiting for changes\n"), format)) {
+            return exit;
+        }
+        while saved(&directories) == before {
+            std::thread::sleep(INTERVAL);
         }
     }
 }

@@ -12,6 +12,9 @@ use crate::recorded::{self, Following};
 use crate::syntax::File;
 
 impl Compilation {
+    /// The comment that marks the output of [`separate_tla`](Self::separate_tla).
+    pub const GENERATED: &str = "\\* Written by `mpcal-build tla`";
+
     /// The translation, as the text of the algorithm.
     #[must_use]
     pub fn pluscal(&self) -> Option<&str> {
@@ -55,7 +58,7 @@ impl Compilation {
         self.answer(&self.apart, |out| self.keep_apart(out)).sound()?;
         let tlc = if ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used)) { ", TLC" } else { "" };
         let source = self.sources.model().file_name();
-        let head = format!("---- MODULE {module} ----\n\\* Written by `mpcal-build tla` from {source}.");
+        let head = format!("---- MODULE {module} ----\n{} from {source}.", Self::GENERATED);
         Some(format!("{head}\nEXTENDS {own}{tlc}\n\n{definitions}\n====\n"))
     }
 

@@ -96,6 +96,36 @@ fn tla_stands_where_the_translator_writes_it_or_by_itself() {
 }
 
 #[test]
+fn a_build_script_writes_the_separate_module_but_never_over_a_handwritten_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let (before, path) = (model(directory.path()), directory.path().join("macros.tla"));
+    let build = |module| mpcal_build::Config::new().out_dir(directory.path()).separate_tla(module).compile(&path);
+    build("System").unwrap();
+    assert!(mpcal(directory.path(), &["tla", "--check", "--separate", "System", "macros.tla"]).status.success());
+
+    assert!(build("macros").unwrap_err().to_string().contains("it was not generated"));
+    assert!(!mpcal(directory.path(), &["tla", "--separate", "macros", "macros.tla"]).status.success());
+    assert_eq!(fs::read_to_string(&path).unwrap(), before);
+}
+
+#[test]
+fn a_saved_file_is_translated_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let (untranslated, path) = (model(directory.path()), directory.path().join("macros.tla"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let mut child = command.args(["tla", "--watch"]).arg(&path).stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
+    let mut is_translated =
+        || lines.any(|line| line.starts_with("no errors")) && fs::read_to_string(&path).unwrap().contains("Init ==");
+    let at_first = is_translated();
+    fs::write(&path, untranslated).unwrap();
+    let after_saving = is_translated();
+    child.kill().unwrap();
+    child.wait().unwrap();
+    assert_eq!((at_first, after_saving), (true, true));
+}
+
+#[test]
 fn standard_output_leaves_the_file_alone() {
     let directory = tempfile::tempdir().unwrap();
     let before = model(directory.path());
