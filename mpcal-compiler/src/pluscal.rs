@@ -10,6 +10,8 @@
 //! path, so values assigned again later are bound by `with`, and merged where paths meet; [`fold`] takes over where
 //! that would nest too deep.
 //! [`layout`] prints, [`verify`] reads the result again, and [`clash`] reports names that only the author can change.
+//!
+//! [`actions`] writes the statements as TLA+ instead. There [`join`] and [`strict`] save TLC work.
 
 mod actions;
 mod body;
@@ -21,6 +23,7 @@ mod formula;
 mod hoist;
 mod inline;
 mod instantiate;
+mod join;
 mod layout;
 mod lower;
 mod merge;
@@ -29,6 +32,7 @@ mod region;
 mod scope;
 mod section;
 mod stage;
+mod strict;
 mod symbols;
 mod tail;
 mod together;
@@ -38,6 +42,7 @@ mod yields;
 use std::collections::HashSet;
 use std::fmt::Write;
 
+use self::lower::Language;
 use crate::ast::{Fairness, Module};
 use crate::compilation::Trees;
 use crate::counterexample::{LabelOrigin, Origins};
@@ -87,7 +92,7 @@ pub fn translate(
     out: &mut Diagnostics,
 ) -> Option<Translation> {
     let block = &file.block;
-    let (lowered, scope) = lowered(source, file, modules, model, normal, out)?;
+    let (lowered, scope) = lowered(source, file, modules, model, normal, Language::PlusCal, out)?;
     let lowered = lower::Lowered { several: several.clone(), ..lowered };
     let keyword = if model.is_fair { "--fair algorithm" } else { "--algorithm" };
     let mut text = format!("{keyword} {} {{\n", block.name.text);
@@ -161,7 +166,7 @@ pub fn definitions(
     Trees { model, normal }: &Trees,
     out: &mut Diagnostics,
 ) -> Option<String> {
-    let (lowered, scope) = lowered(source, file, modules, model, normal, out)?;
+    let (lowered, scope) = lowered(source, file, modules, model, normal, Language::Tla, out)?;
     clash::check_words(&lowered.symbols, &scope, out);
     actions::definitions(source, &file.block, &lowered, model.is_fair, out)
 }
@@ -173,6 +178,7 @@ fn lowered(
     modules: &[Module],
     model: &Model,
     normal: &Normal,
+    language: Language,
     out: &mut Diagnostics,
 ) -> Option<(lower::Lowered, scope::Scope)> {
     if model.processes.is_empty() {
@@ -183,7 +189,7 @@ fn lowered(
         return None;
     }
     let scope = scope::Scope::new(source, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, out)?;
+    let lowered = lower::lower(model, normal, &file.block, &scope, language, out)?;
     Some((lowered, scope))
 }
 
@@ -197,7 +203,7 @@ pub fn origins(
     out: &mut Diagnostics,
 ) -> Option<Origins> {
     let scope = scope::Scope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, out)?;
+    let lowered = lower::lower(model, normal, &file.block, &scope, Language::PlusCal, out)?;
     let cx = expr::Printer { model: &lowered.model, names: &lowered.names };
     let mut origins = Origins::default();
     for g in &model.globals {

@@ -195,3 +195,68 @@ fn what_is_said_of_names_in_a_text_with_errors_is_right() {
         "#]],
     );
 }
+
+/// The action for a label with these statements.
+#[track_caller]
+fn check_action(statements: &str, expected: Expect) {
+    let model = compilation(&format!("variables x = 0, y = 0, q = <<>>; {{ l: {statements} }}"));
+    let tla = model.tla().unwrap_or_else(|| panic!("{}", model.report(false)));
+    expected.assert_eq(tla.split("\n\n").find(|definition| definition.starts_with("l ==")).expect("it has the label"));
+}
+
+#[test]
+fn branches_settle_what_the_rest_reads_and_pass_on_what_it_assigns() {
+    check_action(
+        "either { x := x + 1; y := 2; } or { await y > 0; }; x := x + y;",
+        expect![[r#"
+        l ==
+          /\ pc = "l"
+          /\ LET rest(x3) ==
+                 /\ x' = x3 + y'
+                 /\ pc' = "Done"
+             IN \/ \E x2 \in {x + 1} :
+                     /\ y' = 2
+                     /\ rest(x2)
+                \/ /\ y > 0
+                   /\ UNCHANGED y
+                   /\ rest(x)
+          /\ UNCHANGED q"#]],
+    );
+}
+
+#[test]
+fn a_value_is_evaluated_once_if_every_path_needs_it() {
+    check_action(
+        "with (h = q[1]) { x := h + h; }",
+        expect![[r#"
+        l ==
+          /\ pc = "l"
+          /\ pc' = "Done"
+          /\ \E h \in {q[1]} : x' = h + h
+          /\ UNCHANGED <<y, q>>"#]],
+    );
+}
+
+#[test]
+fn a_value_stays_lazy_if_a_path_may_ignore_it() {
+    for statements in [
+        "await q # <<>>; x := h + h;",
+        "assert q # <<>>; x := h + h;",
+        "if (q # <<>>) { x := h + h; };",
+        "x := q # <<>> /\\ h = h;",
+        "x := q # <<>> => h = h;",
+        "x := [i \\in DOMAIN q |-> h + h];",
+        "with (i \\in DOMAIN q) { x := h + h; };",
+    ] {
+        let model = compilation(&format!("variables x = 0, q = <<>>; {{ l: with (h = q[1]) {{ {statements} }} }}"));
+        assert!(model.tla().is_some_and(|tla| tla.contains("LET h == q[1] IN")), "{statements}: {:?}", model.tla());
+    }
+}
+
+#[test]
+fn a_block_without_processes_defines_every_action_of_next() {
+    let endless = compilation("variables x = 0; { l: while (TRUE) { x := 1 - x; } }");
+    assert!(endless.tla().is_some_and(|tla| tla.contains("\nNext == x' = 1 - x\n")), "{:?}", endless.tla());
+    let calling = compilation("procedure P() { p: return; } { l: call P(); }");
+    assert!(calling.tla().is_some_and(|tla| tla.contains("\nP == p\n")), "{:?}", calling.tla());
+}

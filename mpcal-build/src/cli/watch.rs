@@ -42,7 +42,8 @@ pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFo
             std::thread::sleep(INTERVAL);
             continue;
         }
-        if let (MessageFormat::Human, Err(exit)) = (format, print(&format!("{outcome}; waiting for changes\n"), format)) {
+        if let (MessageFormat::Human, Err(exit)) = (format, print(&format!("{outcome}; waiting for changes\n"), format))
+        {
             return exit;
         }
         while saved(&directories) == before {

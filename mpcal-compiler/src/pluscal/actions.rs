@@ -260,19 +260,23 @@ impl<'l> Translator<'l> {
                 out.push(assigned_before_call(section));
                 continue;
             };
-            let mut part = self.part(actor, &section.label, &statements);
+            let mut part = self.action(actor, &section.label, &statements);
             if self.has_pc && !stays(sections) {
                 part.formulas.insert(0, Formula::Plain(format!("pc{} = \"{}\"", actor.index, section.label)));
             }
             let changed = std::mem::take(&mut part.changed);
             part.keep(self.all.iter().filter(|v| !changed.contains(*v)));
-            let head = if self.has_pc { &section.label } else { name };
+            let head: &str = match (self.has_pc, self.is_alone) {
+                (true, _) => &section.label,
+                (false, false) => name,
+                (false, true) => "Next",
+            };
             let comments: String =
                 comments(self.sources, section.span).iter().map(|line| format!("{line}\n")).collect();
             let action = definition(&format!("{comments}{head}{}", actor.parameter), &Formula::And(part.formulas));
             text.push_str(&action);
         }
-        if self.has_pc && !self.is_alone {
+        if self.has_pc && (!self.is_alone || actor.procedure.is_some()) {
             let labels = sections.iter().map(|s| format!("{}{}", s.label, actor.parameter));
             let labels = Formula::Plain(labels.collect::<Vec<_>>().join(" \\/ "));
             text.push_str(&definition(&format!("{name}{}", actor.parameter), &labels));
@@ -281,6 +285,10 @@ impl<'l> Translator<'l> {
 
     /// What can happen.
     fn next(&self) -> String {
+        if self.is_alone && !self.has_pc {
+            // The only action is already called `Next`.
+            return String::new();
+        }
         let mut all = Vec::new();
         if !self.lowered.procedures.is_empty() {
             let actor = self.actor(None, None);

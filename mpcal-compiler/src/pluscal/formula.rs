@@ -15,6 +15,8 @@ pub(super) enum Formula {
     Or(Vec<Formula>),
     /// `\E name \in set : …` or `LET name == value IN …`: the text before the rest.
     Within(String, Box<Formula>),
+    /// `LET head == … IN …`, which defines an action.
+    Let(String, Box<Formula>, Box<Formula>),
     /// `IF c THEN … ELSE …`
     If(String, Box<Formula>, Box<Formula>),
 }
@@ -52,7 +54,7 @@ impl Formula {
         match self {
             Formula::Plain(text) => text.len() <= HALF && !text.contains(['\n', BREAK]),
             Formula::And(items) | Formula::Or(items) => items.len() < 2 && items.iter().all(Formula::is_short),
-            Formula::Within(..) | Formula::If(..) => false,
+            Formula::Within(..) | Formula::Let(..) | Formula::If(..) => false,
         }
     }
 
@@ -73,11 +75,26 @@ impl Formula {
                 let _ = write!(out, "{pad}  ");
                 inside.write(out);
             }
+            Formula::Let(head, action, inside) => {
+                wrap_from(column, &format!("LET {head} =="), out);
+                let _ = write!(out, "{pad}    ");
+                action.write(out);
+                let _ = write!(out, "{pad}IN ");
+                inside.write(out);
+            }
             Formula::If(condition, yes, no) => {
                 out.push_str("IF ");
                 wrap_from(column + 3, condition, out);
                 let _ = write!(out, "{pad}  THEN ");
                 yes.write(out);
+                let mut no = &**no;
+                while let Formula::If(condition, yes, next) = no {
+                    let _ = write!(out, "{pad}ELSE IF ");
+                    wrap_from(column + 8, condition, out);
+                    let _ = write!(out, "{pad}  THEN ");
+                    yes.write(out);
+                    no = next;
+                }
                 let _ = write!(out, "{pad}  ELSE ");
                 no.write(out);
             }

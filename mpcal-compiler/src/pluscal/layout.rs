@@ -33,6 +33,10 @@ pub(super) enum Statement {
     While(String, Vec<Statement>),
     /// Lines of comment, then a label with its statements.
     Labelled(Vec<String>, String, Vec<Statement>),
+    /// Only in TLA+: `LET head == rest IN branches`, where every path through the branches ends in a `Continue`.
+    Join { head: String, rest: Vec<Statement>, branches: Vec<Statement> },
+    /// Only in TLA+: leaves some variables unchanged, then calls the rest of a `Join`.
+    Continue { unchanged: Vec<VariableId>, call: String },
 }
 
 /// `x[i] := e`
@@ -83,6 +87,14 @@ pub(super) struct Binding {
     pub(super) value: String,
 }
 
+impl Binding {
+    /// A name for one value.
+    pub(super) fn of_value(name: &str, value: String, is_strict: bool) -> Self {
+        let (kind, value) = if is_strict { (Kind::Strict, format!("{{{value}}}")) } else { (Kind::Lazy, value) };
+        Self { name: name.to_owned(), kind, value }
+    }
+}
+
 impl Statement {
     /// How much deeper the body of a loop stands.
     pub(super) const LOOP: usize = 2;
@@ -92,9 +104,11 @@ impl Statement {
         list.iter()
             .map(|s| match s {
                 Statement::Await(_) | Statement::Assert(..) | Statement::Print(_) | Statement::Skip => 0,
-                Statement::Assign(_) | Statement::Call(..) | Statement::Exit(_) => 0,
+                Statement::Assign(_) | Statement::Call(..) | Statement::Exit(_) | Statement::Continue { .. } => 0,
                 Statement::With(_, inside) => 1 + Self::depth(inside),
-                Statement::If(_, a, b) => 1 + Self::depth(a).max(Self::depth(b)),
+                Statement::If(_, a, b) | Statement::Join { rest: a, branches: b, .. } => {
+                    1 + Self::depth(a).max(Self::depth(b))
+                }
                 Statement::Either(arms) => 1 + arms.iter().map(|a| Self::depth(a)).max().unwrap_or(0),
                 Statement::While(_, inside) => Self::LOOP + Self::depth(inside),
                 Statement::Labelled(_, _, list) => Self::depth(list),
@@ -116,6 +130,8 @@ impl Statement {
             Statement::Either(arms) => arms.iter().any(|a| inside(a)),
             Statement::While(c, list) => has_word(c, name) || inside(list),
             Statement::Labelled(_, _, list) => inside(list),
+            Statement::Join { rest, branches, .. } => inside(branches) || inside(rest),
+            Statement::Continue { call, .. } => has_word(call, name),
         }
     }
 }
@@ -256,6 +272,7 @@ pub(super) fn write(list: &[Statement], depth: usize, out: &mut String) {
             Statement::Await(e) => wrap(&format!("{pad}await {e};"), out),
             Statement::Assert(e, _) => wrap(&format!("{pad}assert {e};"), out),
             Statement::Print(e) => wrap(&format!("{pad}print {e};"), out),
+            Statement::Join { .. } | Statement::Continue { .. } => unreachable!("joins are only made for TLA+"),
             Statement::Skip => wrap(&format!("{pad}skip;"), out),
             Statement::Assign(all) => {
                 let all: Vec<_> = all.iter().map(|a| format!("{}{} := {}", a.name, a.path, a.value)).collect();

@@ -3,12 +3,13 @@
 //! After this a section has only `Let`, `Pick`, `Assign`, `Await`, `Assert`, `Print`, `If` and
 //! `Either` steps, and every variable is one of the algorithm's own.
 
+mod access;
+
 use std::cell::Cell;
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use super::expr::{Names, Text};
 use super::hoist;
-use super::instantiate::{Instantiation, Yields};
 use super::scope::Scope;
 use super::symbols::{self, Entry};
 use super::tail;
@@ -23,14 +24,24 @@ use crate::source::Span;
 use crate::symbol::Symbol;
 use crate::unused::unused_after;
 
+/// The language that the algorithm is written in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Language {
+    PlusCal,
+    Tla,
+}
+
 /// The algorithm, ready to be staged and printed.
 pub(super) struct Lowered {
+    pub(super) language: Language,
     /// The model with the variables and names that lowering added.
     pub(super) model: Model,
     /// How its variables are spelt.
     pub(super) names: Names,
     /// Variables that are never assigned in PlusCal: the value of a read with several yields.
     pub(super) virtuals: HashSet<VariableId>,
+    /// In TLA+, the names of values that a write evaluates once and its mapping macro uses several times.
+    pub(super) written: HashSet<BoundId>,
     /// Where variables are declared that hold values of several kinds, as far as that is known.
     pub(super) several: HashSet<Span>,
     /// Whether a list of steps has become one choice from a set of outcomes.
@@ -113,12 +124,15 @@ pub(super) fn lower(
     normal: &Normal,
     block: &ast::Block,
     scope: &Scope,
+    language: Language,
     out: &mut Diagnostics,
 ) -> Option<Lowered> {
     let lowered = Lowered {
+        language,
         model: model.clone(),
         names: Names::default(),
         virtuals: HashSet::new(),
+        written: HashSet::new(),
         several: HashSet::new(),
         is_folded: Cell::new(false),
         hoisted: Vec::new(),
@@ -445,134 +459,6 @@ impl Lowerer<'_, '_> {
         }
         out
     }
-
-    fn read(
-        &mut self,
-        frame: &Frame,
-        bound: BoundId,
-        parameter: VariableId,
-        indices: Vec<Expr>,
-        span: Span,
-        out: &mut Vec<Step>,
-    ) {
-        let Some(target) = frame.refs.get(&parameter).copied() else { return };
-        let Some(mapping) = target.mapping else {
-            let value = self.place(target.variable, &indices, span);
-            out.push(Step::Let { bound, value, author: false });
-            return;
-        };
-        let body = self.normal.mapping_macros[mapping.index()].read.clone();
-        let indices = self.stable(indices, &body, out);
-        let mut copy = Instantiation {
-            cx: self,
-            target: target.variable,
-            indices,
-            value: None,
-            renamed: HashMap::new(),
-            yields: Yields::None,
-        };
-        // One yield, at the end: a plain binding. Otherwise the value is a variable of its own.
-        if let Some((Step::Yield(_), before)) = body.split_last() {
-            if !before.iter().any(has_yield) {
-                copy.yields = Yields::Bind(bound);
-                let steps = copy.steps(&body);
-                out.extend(steps);
-                return;
-            }
-        }
-        let name = copy.cx.lowered.model.bound(bound).name;
-        copy.cx.lowered.model.variables.push(Variable {
-            name,
-            span,
-            kind: VariableKind::Local,
-            initial: Initial::None,
-        });
-        let value = VariableId(copy.cx.lowered.model.variables.len() as u32 - 1);
-        copy.cx.lowered.virtuals.insert(value);
-        copy.yields = Yields::Assign(value);
-        let steps = copy.steps(&body);
-        out.extend(steps);
-        let value = self.lowered.model.expr(ExprKind::Variable(value), span);
-        out.push(Step::Let { bound, value, author: false });
-    }
-
-    fn write(
-        &mut self,
-        frame: &Frame,
-        parameter: VariableId,
-        indices: Vec<Expr>,
-        value: Expr,
-        (span, group): (Span, Option<u32>),
-        out: &mut Vec<Step>,
-    ) {
-        let Some(target) = frame.refs.get(&parameter).copied() else { return };
-        let Some(mapping) = target.mapping else {
-            let path = indices.into_iter().map(PathStep::Index).collect();
-            out.push(Step::Assign { variable: target.variable, path, value, group, span });
-            return;
-        };
-        let body = self.normal.mapping_macros[mapping.index()].write.clone();
-        let indices = self.stable(indices, &body, out);
-        let uses = count_value(&body);
-        let value = if uses > 0 { self.stable(vec![value], &body, out).pop() } else { None };
-        let mut copy = Instantiation {
-            cx: self,
-            target: target.variable,
-            indices,
-            value,
-            renamed: HashMap::new(),
-            yields: Yields::Write(span),
-        };
-        let steps = copy.steps(&body);
-        out.extend(steps);
-    }
-
-    /// Names for expressions that the body would evaluate after a change.
-    fn stable(&mut self, list: Vec<Expr>, body: &[Step], out: &mut Vec<Step>) -> Vec<Expr> {
-        let simple = body.iter().all(|s| matches!(s, Step::Await(_) | Step::Yield(_)));
-        list.into_iter()
-            .map(|e| {
-                if crate::normalize::is_stable(&e) || simple {
-                    return e;
-                }
-                let span = e.span;
-                let bound = self.lowered.model.new_bound("value", span, 0);
-                out.push(Step::Let { bound, value: e, author: false });
-                self.lowered.model.expr(ExprKind::Bound(bound), span)
-            })
-            .collect()
-    }
-
-    /// `variable[i][j]`
-    pub(super) fn place(&mut self, variable: VariableId, indices: &[Expr], span: Span) -> Expr {
-        let mut e = self.lowered.model.expr(ExprKind::Variable(variable), span);
-        for i in indices {
-            e = self.lowered.model.expr(ExprKind::Index(Box::new(e), Box::new(i.clone())), span);
-        }
-        e
-    }
-}
-
-fn has_yield(s: &Step) -> bool {
-    let mut found = false;
-    s.each(&mut |s| found |= matches!(s, Step::Yield(_)));
-    found
-}
-
-/// How often a write body mentions `$value`.
-fn count_value(body: &[Step]) -> usize {
-    let mut count = 0;
-    for s in body {
-        s.each(&mut |s| {
-            s.each_expr(&mut |e| {
-                e.any(&mut |e| {
-                    count += usize::from(matches!(e.kind, ExprKind::MappedValue));
-                    false
-                });
-            });
-        });
-    }
-    count
 }
 
 fn replace(e: &mut Expr, frame: &Frame) {

@@ -1,13 +1,56 @@
 //! A statement whose branches meet before a later assignment: a line of bindings and guards.
 
 use super::expr::{Text, ATOM};
-use super::layout::{Binding, Kind, Statement};
-use super::stage::{assigned, Env, Stager};
+use super::layout::{with, Binding, Kind, Statement};
+use super::lower::Language;
+use super::stage::{assigned, mentions, Behind, Env, Rest, Stager};
 use crate::normal::Step;
-use crate::resolved::{Expr, ExprKind};
+use crate::resolved::{Expr, ExprKind, VariableId};
 use crate::symbol::Symbol;
 
 impl Stager<'_> {
+    /// A statement whose branches meet before a later change: bindings and guards in a line, then
+    /// the rest inside them.
+    pub(super) fn merged(&mut self, step: &Step, mut behind: Behind<'_, '_>) -> Vec<Statement> {
+        if self.lowered.language == Language::Tla && !only_assigns(step) {
+            return self.joined(step, behind);
+        }
+        let mut line = Vec::new();
+        let env = &mut behind.env;
+        let old = env.clone();
+        let later = Rest { steps: behind.steps, end: behind.rest.end, outer: behind.rest.outer };
+        let split = split(step, &|v| self.is_needed(v, &later));
+        let (step, kept) = split.as_ref().map_or((step, None), |(merged, kept)| (merged, Some(kept)));
+        self.flat(step, None, env, &mut line);
+        let changed: Vec<_> = assigned(&[std::slice::from_ref(step)]).into_iter().filter(|v| env.has(*v)).collect();
+        let last: Vec<_> = changed
+            .into_iter()
+            .filter(|v| !self.lowered.virtuals.contains(v) && !self.restored.contains(v) && !later.assigns(*v))
+            .collect();
+        let mut inside = Vec::new();
+        inside.extend(self.flush(env, Some(&last)));
+        if let Some(kept @ Step::If(c, a, b)) = kept {
+            let condition = self.top(&old, c);
+            // It may have a name by now.
+            let named = line.iter().find_map(|item| match item {
+                Item::Bind(binding) if binding.value == condition => Some(binding.name.clone()),
+                _ => None,
+            });
+            let condition = named.unwrap_or(condition);
+            let (a, b) = (self.branch(a, &[a, b], &later, &old), self.branch(b, &[a, b], &later, &old));
+            inside.push(Statement::If(condition, a, b));
+            self.settle_all(env, &[std::slice::from_ref(kept)]);
+        }
+        inside.extend(self.behind(behind));
+        for item in line.into_iter().rev() {
+            inside = match item {
+                Item::Bind(binding) => with(binding, inside),
+                Item::Statement(s) => std::iter::once(s).chain(inside).collect(),
+            };
+        }
+        inside
+    }
+
     /// Writes a step as a line of bindings and guards.
     pub(super) fn flat(&mut self, step: &Step, guard: Option<&Text>, env: &mut Env, line: &mut Vec<Item>) {
         match step {
@@ -123,6 +166,32 @@ impl Stager<'_> {
             });
         }
     }
+}
+
+/// Takes an `if` apart whose branches do nothing but assign: what is needed behind it, and what can stay in the branches.
+fn split(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Option<(Step, Step)> {
+    let Step::If(condition, a, b) = step else { return None };
+    // Everything that is mentioned is as it was before.
+    let is_plain = |list: &[Step]| {
+        list.iter().enumerate().all(|(n, step)| {
+            let before = assigned(&[&list[..n]]);
+            let mut is_old = true;
+            step.each_expr(&mut |e| is_old &= !before.iter().any(|v| mentions(e, *v)));
+            is_old && matches!(step, Step::Assign { variable, .. } if !before.contains(variable))
+        })
+    };
+    let part = |needed: bool| {
+        let own = |s: &&Step| matches!(s, Step::Assign { variable, .. } if is_needed(*variable) == needed);
+        let pick = |list: &[Step]| list.iter().filter(own).cloned().collect();
+        Step::If(condition.clone(), pick(a), pick(b))
+    };
+    let (needed, kept) = (part(true), part(false));
+    (is_plain(a) && is_plain(b) && !assigned(&[std::slice::from_ref(&kept)]).is_empty()).then_some((needed, kept))
+}
+
+/// Whether a step is an `if` whose branches only compute values, so that its line needs no guards.
+fn only_assigns(step: &Step) -> bool {
+    matches!(step, Step::If(_, a, b) if a.iter().chain(b).all(|s| matches!(s, Step::Assign { .. } | Step::Let { .. })))
 }
 
 /// Part of a line.

@@ -61,7 +61,7 @@ pub fn observe(
     out: &mut Diagnostics,
 ) -> Option<Names> {
     let scope = Scope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, out)?;
+    let lowered = lower::lower(model, normal, &file.block, &scope, lower::Language::PlusCal, out)?;
     let name = |v: VariableId| lowered.names.variables.get(&v).copied().unwrap_or(lowered.model.variable(v).name);
     let mut names = Names::default();
     // By what they have become: the process and the variable that they were.

@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::expr::{Names, Printer, Text};
 use super::layout::{with, Assignment, Binding, Call, Exit, Kind, Statement};
-use super::lower::{Lowered, LoweredProcedure};
-use super::merge::Item;
+use super::lower::{Language, Lowered, LoweredProcedure};
+use super::merge::is_name;
 use crate::normal::{Block, End, Jump, Step};
 use crate::resolved::{Argument, BoundId, Expr, ExprKind, Initial, Step as PathStep, VariableId};
 use crate::symbol::Symbol;
@@ -118,15 +118,15 @@ impl Rest<'_> {
 
 /// What comes after a step: the other steps of its list, and what is made of the names that hold at its end.
 pub(super) struct Behind<'s, 'a> {
-    steps: &'s [Step],
-    rest: Rest<'s>,
+    pub(super) steps: &'s [Step],
+    pub(super) rest: Rest<'s>,
     /// What names stand for after the step.
     pub(super) env: Env,
-    after: &'a mut After<'a>,
+    pub(super) after: &'a mut After<'a>,
 }
 
 /// Makes the end of a list of the names that hold there.
-type After<'a> = dyn FnMut(&mut Stager<'_>, Env) -> Vec<Statement> + 'a;
+pub(super) type After<'a> = dyn FnMut(&mut Stager<'_>, Env) -> Vec<Statement> + 'a;
 
 /// Where a jump leads.
 fn goto(jump: &Jump) -> Exit {
@@ -146,7 +146,7 @@ fn end_returns(end: &End) -> bool {
     }
 }
 
-fn mentions(e: &Expr, variable: VariableId) -> bool {
+pub(super) fn mentions(e: &Expr, variable: VariableId) -> bool {
     e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == variable))
 }
 
@@ -163,27 +163,6 @@ pub(super) fn end_assigns(end: &End, variable: VariableId) -> bool {
         End::Either(arms) => arms.iter().any(block),
         End::Goto(_) | End::Return | End::Call(..) => false,
     }
-}
-
-/// Takes an `if` apart whose branches do nothing but assign: what is needed behind it, and what can stay in the branches.
-fn split(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Option<(Step, Step)> {
-    let Step::If(condition, a, b) = step else { return None };
-    // Everything that is mentioned is as it was before.
-    let is_plain = |list: &[Step]| {
-        list.iter().enumerate().all(|(n, step)| {
-            let before = assigned(&[&list[..n]]);
-            let mut is_old = true;
-            step.each_expr(&mut |e| is_old &= !before.iter().any(|v| mentions(e, *v)));
-            is_old && matches!(step, Step::Assign { variable, .. } if !before.contains(variable))
-        })
-    };
-    let part = |needed: bool| {
-        let own = |s: &&Step| matches!(s, Step::Assign { variable, .. } if is_needed(*variable) == needed);
-        let pick = |list: &[Step]| list.iter().filter(own).cloned().collect();
-        Step::If(condition.clone(), pick(a), pick(b))
-    };
-    let (needed, kept) = (part(true), part(false));
-    (is_plain(a) && is_plain(b) && !assigned(&[std::slice::from_ref(&kept)]).is_empty()).then_some((needed, kept))
 }
 
 /// Whether the next step assigns a variable, and mentions its old value at most once.
@@ -290,7 +269,7 @@ impl Stager<'_> {
     }
 
     /// Assigns what is still pending, all at once.
-    fn flush(&self, env: &mut Env, only: Option<&[VariableId]>) -> Option<Statement> {
+    pub(super) fn flush(&self, env: &mut Env, only: Option<&[VariableId]>) -> Option<Statement> {
         let variables: Vec<_> = env.pending.keys().copied().filter(|v| only.is_none_or(|o| o.contains(v))).collect();
         let mut list = Vec::new();
         for v in variables {
@@ -409,10 +388,11 @@ impl Stager<'_> {
                     if self.inline(&mut env, *bound, value, *author, &rest_of) {
                         continue;
                     }
+                    let is_strict = self.is_strict(*bound, value, &rest_of);
                     let value = self.top(&env, value);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    out.extend(with(Binding { name: name.text.to_string(), kind: Kind::Lazy, value }, inside));
+                    out.extend(with(Binding::of_value(&name.text, value, is_strict), inside));
                     return out;
                 }
                 Step::Pick { bound, set } => {
@@ -439,15 +419,20 @@ impl Stager<'_> {
                                 continue;
                             }
                         }
+                        // In TLA+ a name or literal means the same throughout the action.
+                        let is_tla = self.lowered.language == Language::Tla;
+                        if is_tla && path.is_empty() && is_name(value) {
+                            let text = self.text(&env, value).at_least(super::expr::ATOM);
+                            self.set(&mut env, *variable, Text::name(text));
+                            continue;
+                        }
                         // A second name built on a first is bound strictly: `=` would evaluate the
-                        // first as often as the second is used.
-                        let strict = env.pending.contains_key(variable);
+                        // first as often as the second is used. In TLA+ only the value of a read stays lazy.
+                        let is_strict = env.has(*variable) || is_tla && !self.lowered.virtuals.contains(variable);
                         let value = self.new_value(&env, *variable, path, value);
-                        let value = if strict { format!("{{{value}}}") } else { value };
-                        let kind = if strict { Kind::Strict } else { Kind::Lazy };
                         let name = self.stage(&mut env, *variable);
                         let inside = self.list(&steps[n + 1..], rest, env, after);
-                        out.extend(with(Binding { name: name.text.to_string(), kind, value }, inside));
+                        out.extend(with(Binding::of_value(&name.text, value, is_strict), inside));
                         return out;
                     }
                     out.push(self.real_assignment(&mut env, *variable, path, value));
@@ -538,7 +523,7 @@ impl Stager<'_> {
     }
 
     /// Whether the rest changes a variable again, or uses the value of a read.
-    fn is_needed(&self, v: VariableId, rest: &Rest<'_>) -> bool {
+    pub(super) fn is_needed(&self, v: VariableId, rest: &Rest<'_>) -> bool {
         if self.lowered.virtuals.contains(&v) {
             rest.mentions(v)
         } else if self.restored.contains(&v) {
@@ -550,7 +535,13 @@ impl Stager<'_> {
     }
 
     /// A branch that assigns everything pending that one of its siblings assigns.
-    fn branch(&mut self, steps: &[Step], siblings: &[&[Step]], rest: &Rest<'_>, env: &Env) -> Vec<Statement> {
+    pub(super) fn branch(
+        &mut self,
+        steps: &[Step],
+        siblings: &[&[Step]],
+        rest: &Rest<'_>,
+        env: &Env,
+    ) -> Vec<Statement> {
         let all = assigned(siblings);
         let inner = Rest { steps: &[], end: None, outer: Some(rest) };
         self.list(steps, inner, env.clone(), &mut |cx, mut env| {
@@ -560,50 +551,10 @@ impl Stager<'_> {
         })
     }
 
-    fn settle_all(&self, env: &mut Env, lists: &[&[Step]]) {
+    pub(super) fn settle_all(&self, env: &mut Env, lists: &[&[Step]]) {
         for v in assigned(lists) {
             self.settle(env, v);
         }
-    }
-
-    /// A statement whose branches meet before a later change: bindings and guards in a line, then
-    /// the rest inside them.
-    fn merged(&mut self, step: &Step, mut behind: Behind<'_, '_>) -> Vec<Statement> {
-        let mut line = Vec::new();
-        let env = &mut behind.env;
-        let old = env.clone();
-        let later = Rest { steps: behind.steps, end: behind.rest.end, outer: behind.rest.outer };
-        let split = split(step, &|v| self.is_needed(v, &later));
-        let (step, kept) = split.as_ref().map_or((step, None), |(merged, kept)| (merged, Some(kept)));
-        self.flat(step, None, env, &mut line);
-        let changed: Vec<_> =
-            assigned(&[std::slice::from_ref(step)]).into_iter().filter(|v| env.pending.contains_key(v)).collect();
-        let last: Vec<_> = changed
-            .into_iter()
-            .filter(|v| !self.lowered.virtuals.contains(v) && !self.restored.contains(v) && !later.assigns(*v))
-            .collect();
-        let mut inside = Vec::new();
-        inside.extend(self.flush(env, Some(&last)));
-        if let Some(kept @ Step::If(c, a, b)) = kept {
-            let condition = self.top(&old, c);
-            // It may have a name by now.
-            let named = line.iter().find_map(|item| match item {
-                Item::Bind(binding) if binding.value == condition => Some(binding.name.clone()),
-                _ => None,
-            });
-            let condition = named.unwrap_or(condition);
-            let (a, b) = (self.branch(a, &[a, b], &later, &old), self.branch(b, &[a, b], &later, &old));
-            inside.push(Statement::If(condition, a, b));
-            self.settle_all(env, &[std::slice::from_ref(kept)]);
-        }
-        inside.extend(self.behind(behind));
-        for item in line.into_iter().rev() {
-            inside = match item {
-                Item::Bind(binding) => with(binding, inside),
-                Item::Statement(s) => std::iter::once(s).chain(inside).collect(),
-            };
-        }
-        inside
     }
 
     /// What comes after a step.

@@ -1,6 +1,7 @@
 //! Reads of mapping macros that do nothing but choose and yield: an expression, or a choice from a set.
 
 use super::layout::{with, Binding, Kind, Statement};
+use super::lower::Language;
 use super::stage::{Behind, Env, Stager};
 use crate::normal::Step;
 use crate::resolved::VariableId;
@@ -32,6 +33,11 @@ impl Stager<'_> {
                 let variable = arms.first()?.0;
                 let values: Option<Vec<&str>> =
                     arms.iter().map(|(_, y)| if let Yielded::Value(v) = y { Some(&v[..]) } else { None }).collect();
+                // A set makes TLC compare its elements, which fails if they differ in kind. TLA+ can use a join instead.
+                let is_boolean = matches!(values.as_deref(), Some(["TRUE", "FALSE"] | ["FALSE", "TRUE"]));
+                if self.lowered.language == Language::Tla && !is_boolean {
+                    return None;
+                }
                 let set = match values {
                     Some(values) => format!("{{{}}}", values.join(", ")),
                     None => {

@@ -16,11 +16,30 @@ pub(super) struct Part {
 }
 
 impl Translator<'_> {
+    /// What the statements of a whole section do.
+    ///
+    /// A final jump moves up, to just after the leading guards. To check fairness, TLC tests every step against the actions of
+    /// every process, and `pc'` rules out most of them before anything else is computed.
+    pub(super) fn action(&self, actor: &Actor, at: &Symbol, list: &[Statement]) -> Part {
+        let guard_count = list.iter().take_while(|s| matches!(s, Statement::Await(_) | Statement::Assert(..))).count();
+        let (guards, [body @ .., jump @ Statement::Exit(Exit::Goto(_))]) = list.split_at(guard_count) else {
+            return self.part(actor, at, list);
+        };
+        let mut parts = [guards, body, std::slice::from_ref(jump)].map(|list| self.part(actor, at, list));
+        // Once every variable has a value, TLC stops enumerating choices, and would count fewer states as generated.
+        if parts[1].changed.len() + 1 < self.all.len() {
+            parts.swap(1, 2);
+        }
+        let changed = parts.iter().flat_map(|part| &part.changed).copied().collect();
+        Part { formulas: parts.into_iter().flat_map(|part| part.formulas).collect(), changed }
+    }
+
     /// What a list of statements does at a label.
-    pub(super) fn part(&self, actor: &Actor, at: &Symbol, list: &[Statement]) -> Part {
+    fn part(&self, actor: &Actor, at: &Symbol, list: &[Statement]) -> Part {
         let mut part = Part::default();
         for statement in list {
             match statement {
+                Statement::Await(e) if e == "TRUE" => {}
                 Statement::Await(e) => part.formulas.push(Formula::Plain(e.clone())),
                 Statement::Assert(e, span) => {
                     let file = self.sources.file(*span);
@@ -57,6 +76,20 @@ impl Translator<'_> {
                     let mut ways: Vec<_> = arms.iter().map(|list| self.part(actor, at, list)).collect();
                     self.meet(&mut ways, &mut part);
                     part.formulas.push(Formula::Or(ways.into_iter().map(|way| Formula::all(way.formulas)).collect()));
+                }
+                Statement::Join { head, rest, branches } => {
+                    let [rest, branches] = [rest, branches].map(|list| {
+                        let Part { formulas, changed } = self.part(actor, at, list);
+                        part.changed.extend(changed);
+                        Box::new(Formula::all(formulas))
+                    });
+                    part.formulas.push(Formula::Let(head.clone(), rest, branches));
+                }
+                Statement::Continue { unchanged, call } => {
+                    let names = unchanged.iter().map(|v| &self.variables[v].0);
+                    part.keep(names.clone());
+                    part.changed.extend(names);
+                    part.formulas.push(Formula::Plain(call.clone()));
                 }
                 // The sections of a loop stand by themselves.
                 Statement::Skip | Statement::While(..) | Statement::Labelled(..) => {}
