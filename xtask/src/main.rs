@@ -1,9 +1,10 @@
-//! What is done to this repository: `cargo xtask ci`, `bless`, `examples`, `fuzz`, `mutants`, `pictures` and `compare-etcd`.
+//! What is done to this repository: `cargo xtask --help` lists the tasks.
 
 mod bless;
 mod ci;
 mod cluster;
 mod compare_etcd;
+mod compare_routes;
 mod compare_tlc;
 mod examples;
 mod fuzz;
@@ -59,8 +60,16 @@ enum Task {
     ///
     /// Needs Java. PGO_CHECKOUT names a checkout of PGo, to add four of its models. The first run compiles for some minutes.
     CompareTlc(compare_tlc::Arguments),
-    /// Make the pictures in the README anew: a counterexample, and the latencies of raftkv on this machine
-    Pictures,
+    /// Redraw the pictures in the README
+    Pictures {
+        /// Only these
+        #[arg(value_enum, value_name = "PICTURE")]
+        only: Vec<pictures::Picture>,
+    },
+    /// Measure TLC on TLA+ that is written directly and by way of PlusCal, and print how they compare
+    ///
+    /// Needs a JDK. If PGO_CHECKOUT names a checkout of PGo, three of its systems are measured as well as raftkv.
+    CompareRoutes(compare_routes::Arguments),
     /// Measure raftkv and etcd in turn, three servers of each on this machine, and print how they compare
     ///
     /// Needs `etcd` and `etcdctl`: on Debian, the packages etcd-server and etcd-client.
@@ -75,7 +84,8 @@ fn main() -> ExitCode {
         Task::Fuzz(fuzz) => fuzz.run(),
         Task::Mutants(mutants) => mutants.run(),
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
-        Task::Pictures => pictures::make(),
+        Task::Pictures { only } => pictures::make(&only),
+        Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
     };
     match done {

@@ -1,9 +1,12 @@
-//! The pictures in the README: a counterexample as a terminal shows it, and how long puts to raftkv take.
+//! The pictures in the README: a counterexample as a terminal shows it, and the throughput and latencies of raftkv.
+
+mod throughput;
 
 use std::fmt::Write;
 use std::fs;
 
 use anyhow::{ensure, Context, Result};
+use clap::ValueEnum;
 
 use crate::cluster::{Cluster, System};
 use crate::repository::{built, cargo, command, root, run};
@@ -16,11 +19,31 @@ const TORN: &str = "tests/fixtures/book/torn/counter.tla";
 const CLIENTS: u32 = 50;
 const SECONDS: u32 = 10;
 
-/// Makes all of them anew.
-pub fn make() -> Result<()> {
+/// A picture in the README.
+#[derive(Clone, Copy, ValueEnum)]
+pub enum Picture {
+    /// What `mpcal-build verify` prints for a lost update
+    Counterexample,
+    /// raftkv and etcd, from the table of `compare-etcd` in raftkv's README
+    Throughput,
+    /// Puts to raftkv, measured on this machine
+    Latencies,
+}
+
+/// Redraws some pictures, or all if none is named.
+pub fn make(only: &[Picture]) -> Result<()> {
     fs::create_dir_all(root().join(DIRECTORY))?;
-    counterexample()?;
-    latencies()
+    let pictures = if only.is_empty() { Picture::value_variants() } else { only };
+    pictures.iter().try_for_each(|picture| match picture {
+        Picture::Counterexample => counterexample(),
+        Picture::Throughput => throughput(),
+        Picture::Latencies => latencies(),
+    })
+}
+
+fn throughput() -> Result<()> {
+    let chart = throughput::chart(&fs::read_to_string(root().join("examples/raftkv/README.md"))?)?;
+    Ok(fs::write(root().join(DIRECTORY).join("throughput.svg"), chart)?)
 }
 
 fn counterexample() -> Result<()> {

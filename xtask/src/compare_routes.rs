@@ -1,0 +1,134 @@
+//! How fast TLC explores the output of `mpcal-build tla`, compared with that of `mpcal-build pluscal` and `pcal.trans`.
+//!
+//! Both routes explore the same number of states with the model's own configuration. What counts is the CPU time of TLC's
+//! one worker, which `java/Profile.java` measures and splits up.
+
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{ensure, Context, Result};
+use clap::Args;
+
+use crate::repository::{built, cargo, command, entries, root, run};
+use crate::tools;
+
+/// Models, and how many distinct states of each are explored.
+const OURS: (&str, u32) = ("raftkv", 20_000);
+const OF_PGO: [(&str, u32); 3] = [("raftkvs", 80_000), ("pbkvs", 160_000), ("locksvc", 12_000)];
+
+/// What to measure.
+#[derive(Args)]
+pub struct Arguments {
+    /// Only these models
+    #[arg(value_name = "MODEL", value_parser = [OURS.0, OF_PGO[0].0, OF_PGO[1].0, OF_PGO[2].0])]
+    only: Vec<String>,
+    /// How often each route is measured; the fastest run counts
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: u32,
+    /// Measure this mpcal-build instead of building one
+    #[arg(long, value_name = "PATH")]
+    compiler: Option<PathBuf>,
+}
+
+/// Microseconds per distinct state for actions, liveness, safety and storage.
+struct Profile([f64; 4]);
+
+impl Profile {
+    fn total(&self) -> f64 {
+        self.0.iter().sum()
+    }
+}
+
+/// Measures, and prints the table.
+pub fn compare(arguments: &Arguments) -> Result<()> {
+    let compiler = match &arguments.compiler {
+        Some(path) => path.canonicalize()?,
+        None => run(&mut cargo("build --quiet --package mpcal-build")).map(|()| built("mpcal-build".as_ref()))?,
+    };
+    let tools = Tools { compiler, jar: tools::jar()?.canonicalize()? };
+    let mut models = vec![(root().join("examples"), OURS)];
+    match env::var_os("PGO_CHECKOUT") {
+        Some(checkout) => models.extend(OF_PGO.map(|model| (Path::new(&checkout).join("systems"), model))),
+        None => eprintln!("PGO_CHECKOUT is not set, so PGo's models are skipped"),
+    }
+    models.retain(|(_, (name, _))| arguments.only.is_empty() || arguments.only.iter().any(|only| only == name));
+    println!("| model | route | states per second | ratio | actions | liveness | safety | storage |");
+    println!("{}|", "| --- ".repeat(8));
+    for (parent, (name, state_count)) in models {
+        let [pluscal, tla] = tools.fastest(&parent.join(name), name, state_count, arguments.rounds)?;
+        for (route, profile) in [("pluscal", &pluscal), ("tla", &tla)] {
+            let (speed, ratio) = (1e6 / profile.total(), pluscal.total() / profile.total());
+            let parts = profile.0.map(|part| format!("{part:.0} µs")).join(" | ");
+            println!("| {name} | `{route}` | {speed:.0} | {ratio:.2} | {parts} |");
+        }
+    }
+    Ok(())
+}
+
+struct Tools {
+    compiler: PathBuf,
+    jar: PathBuf,
+}
+
+impl Tools {
+    /// The best runs of the PlusCal route and the direct one, which take turns.
+    fn fastest(&self, source: &Path, name: &str, state_count: u32, rounds: u32) -> Result<[Profile; 2]> {
+        let directories = [self.translate(source, name, "pluscal")?, self.translate(source, name, "tla")?];
+        let mut best = [const { Profile([f64::INFINITY; 4]) }; 2];
+        for _ in 0..rounds {
+            for (directory, best) in directories.iter().zip(&mut best) {
+                let profile = self.profile(directory, name, state_count)?;
+                if profile.total() < best.total() {
+                    *best = profile;
+                }
+            }
+        }
+        Ok(best)
+    }
+
+    /// Translates a copy of a model, and returns the directory of the copy.
+    fn translate(&self, source: &Path, name: &str, route: &str) -> Result<PathBuf> {
+        let directory = root().join("target/routes").join(name).join(route);
+        fs::create_dir_all(&directory)?;
+        for module in entries(source)?.iter().filter(|path| path.extension().is_some_and(|e| e == "tla")) {
+            fs::copy(module, directory.join(module.strip_prefix(root().join(source))?))?;
+        }
+        // Older versions of TLC do not know this keyword.
+        let configuration = fs::read_to_string(root().join(source).join(format!("{name}.cfg")))?;
+        fs::write(directory.join(format!("{name}.cfg")), configuration.replace("CHECK_DEADLOCK FALSE", ""))?;
+        output(command(&self.compiler, &format!("{route} {name}.tla")).current_dir(&directory))?;
+        if route == "pluscal" {
+            output(self.java(&directory).args(["pcal.trans", "-nocfg", name]))?;
+        }
+        Ok(directory)
+    }
+
+    fn profile(&self, directory: &Path, name: &str, state_count: u32) -> Result<Profile> {
+        let mut tlc = self.java(directory);
+        // With `-Xbatch` the worker waits for the JIT compiler, so it is equally warm on a busy machine and an idle one.
+        tlc.args(["-Xbatch", "-XX:MaxJavaStackTraceDepth=0"]).arg(root().join("xtask/java/Profile.java"));
+        tlc.arg(state_count.to_string()).args(["-deadlock", "-workers", "1", "-lncheck", "final", name]);
+        let printed = output(&mut tlc)?;
+        let line = printed.lines().find_map(|line| line.strip_prefix("profile:"));
+        let line = line.with_context(|| format!("TLC stopped early:\n{printed}"))?;
+        fs::remove_dir_all(directory.join("states"))?;
+        let parts = line.split_whitespace().map(str::parse).collect::<Result<Vec<f64>, _>>()?;
+        Ok(Profile(parts[..].try_into()?))
+    }
+
+    fn java(&self, directory: &Path) -> Command {
+        let mut java = command("java", "-XX:+UseParallelGC -Xmx1g -Xms1g -Djava.io.tmpdir=. -cp");
+        java.arg(&self.jar).current_dir(directory);
+        java
+    }
+}
+
+/// What a command prints, if it succeeds.
+fn output(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("cannot run {command:?}"))?;
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    ensure!(output.status.success(), "{command:?} failed:\n{printed}");
+    Ok(printed)
+}

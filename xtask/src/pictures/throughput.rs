@@ -1,0 +1,55 @@
+//! The throughput of raftkv and etcd. In: a text with the table that `cargo xtask compare-etcd` prints. Out: a bar chart.
+
+use std::fmt::Write;
+
+use anyhow::{ensure, Context, Result};
+
+/// The column of each system in the table, its name and its colour.
+const SYSTEMS: [(usize, &str, &str); 3] =
+    [(1, "etcd", "#8b949e"), (2, "raftkv, etcd's API", "#e69f00"), (4, "raftkv, own protocol", "#0072b2")];
+
+/// Sizes in pixels: where the bars start, the longest bar, and the height of one.
+const LEFT: usize = 130;
+const TOP: usize = 64;
+const LONGEST: f64 = 520.0;
+const BAR: usize = 12;
+
+/// The chart, as SVG.
+pub fn chart(text: &str) -> Result<String> {
+    let rows = rows(text)?;
+    let most = rows.iter().flat_map(|(_, rates)| rates).copied().fold(0.0, f64::max);
+    let group = BAR * (SYSTEMS.len() + 1);
+    let height = TOP + rows.len() * group;
+    let mut out = format!(
+        r#"<svg xmlns="http://www.w3.org/2000/svg" width="720" height="{height}" font-family="sans-serif" font-size="12">
+<rect width="100%" height="100%" rx="8" fill="white"/>
+<text x="{LEFT}" y="24" font-size="14">Requests per second, three servers on one machine</text>
+"#
+    );
+    for (n, (_, name, colour)) in SYSTEMS.iter().enumerate() {
+        writeln!(out, r#"<text x="{}" y="46"><tspan fill="{colour}">■</tspan> {name}</text>"#, LEFT + n * 150)?;
+    }
+    for (n, (load, rates)) in rows.iter().enumerate() {
+        let top = TOP + n * group;
+        writeln!(out, r#"<text x="{}" y="{}" text-anchor="end">{load}</text>"#, LEFT - 8, top + 2 * BAR - 2)?;
+        for (n, (rate, (_, _, colour))) in rates.iter().zip(SYSTEMS).enumerate() {
+            let (y, width) = (top + n * BAR, (rate / most * LONGEST).round() as usize);
+            writeln!(out, r#"<rect x="{LEFT}" y="{y}" width="{width}" height="{}" fill="{colour}"/>"#, BAR - 1)?;
+            writeln!(out, r#"<text x="{}" y="{}" font-size="10">{rate:.0}</text>"#, LEFT + width + 4, y + BAR - 3)?;
+        }
+    }
+    Ok(out + "</svg>\n")
+}
+
+/// Each load, with the requests per second of each system.
+fn rows(text: &str) -> Result<Vec<(&str, Vec<f64>)>> {
+    let mut rows = Vec::new();
+    for line in text.lines().filter_map(|line| line.strip_prefix('|')) {
+        let cells: Vec<_> = line.split('|').map(str::trim).collect();
+        let Some(load) = cells[0].strip_suffix(": a second") else { continue };
+        let rates: Option<_> = SYSTEMS.iter().map(|(column, ..)| cells.get(*column)?.parse::<f64>().ok()).collect();
+        rows.push((load, rates.with_context(|| format!("expected a number for each system in `{line}`"))?));
+    }
+    ensure!(!rows.is_empty(), "the table of `cargo xtask compare-etcd` is missing");
+    Ok(rows)
+}
