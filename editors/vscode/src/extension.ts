@@ -41,7 +41,7 @@ export async function activate(context: vscode.ExtensionContext): Promise<void> 
         await client.start();
     } catch {
         const settings = 'Open the setting';
-        const message = `\`${command()}\` cannot be started. Install it with \`cargo install --path mpcal-build\`, or say where it is.`;
+        const message = `\`${command()}\` cannot be started. Install it with \`cargo install --locked --path mpcal-build\`, or say where it is.`;
         if ((await vscode.window.showErrorMessage(message, settings)) === settings) {
             await vscode.commands.executeCommand('workbench.action.openSettings', 'mpcal.command');
         }
