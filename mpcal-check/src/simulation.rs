@@ -21,6 +21,7 @@
 //! A run has two phases. First things go wrong, as a [`Plan`] says that the seed makes of [`Faults`]. Then everything is
 //! well again, every node lives, and the scene, which stands for the users of the system, has to come to its end.
 
+mod ambush;
 mod disk;
 mod host;
 mod network;
@@ -37,6 +38,7 @@ use fastrand::Rng;
 use mpcal_runtime::host::within;
 use tokio::time::{sleep, sleep_until};
 
+pub use self::ambush::Moment;
 use self::host::Life;
 pub use self::plan::{Fault, Faults, Plan};
 pub use self::seeds::{check, Checked};
@@ -229,6 +231,8 @@ impl World {
             Fault::Cut(node) => self.with(node, |node, _| self.network().cut(node)),
             Fault::FullDisk(node, _) => self.with(node, |node, _| self.set_full(node, true)),
             Fault::FailedFlush(node) => self.with(node, |node, _| self.fail_next_flush(node)),
+            Fault::SlowDisk(node, by, _) => self.with(node, |node, _| self.slow_disk(node, *by)),
+            Fault::Ambush(moment, one_in, time) => self.ambushes().lay(*moment, *one_in, *time),
             Fault::ClockJump(node, by) => self.with(node, |node, _| self.jump(node, *by)),
         }
     }
@@ -250,7 +254,8 @@ impl World {
             Fault::Deaf(node, _) => self.with(node, |node, others| self.network().unblock(others, &[node])),
             Fault::Slow(node, ..) => self.with(node, |node, _| self.network().slow(node, Duration::ZERO)),
             Fault::FullDisk(node, _) => self.with(node, |node, _| self.set_full(node, false)),
-            Fault::Cut(_) | Fault::FailedFlush(_) | Fault::ClockJump(..) => {}
+            Fault::SlowDisk(node, ..) => self.with(node, |node, _| self.slow_disk(node, Duration::ZERO)),
+            Fault::Cut(_) | Fault::FailedFlush(_) | Fault::ClockJump(..) | Fault::Ambush(..) => {}
         }
     }
 
@@ -282,6 +287,8 @@ impl Fault {
             | Self::Partition(_, time)
             | Self::Deaf(_, time)
             | Self::Slow(_, _, time)
+            | Self::SlowDisk(_, _, time)
+            | Self::Ambush(_, _, time)
             | Self::FullDisk(_, time) => Some(*time),
             Self::Cut(_) | Self::FailedFlush(_) | Self::ClockJump(..) => None,
         }

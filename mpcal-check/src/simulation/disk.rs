@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use fastrand::Rng;
@@ -23,6 +24,7 @@ const MOST: u64 = 1 << 32;
 pub(super) struct Files {
     state: Mutex<State>,
     faults: Arc<Faults>,
+    flush_count: Arc<AtomicU64>,
 }
 
 /// What is wrong with a disk.
@@ -54,9 +56,34 @@ struct State {
 struct Content {
     bytes: Vec<u8>,
     flushed: Vec<u8>,
+    /// Where the two may differ, apart from their lengths.
+    dirty: Vec<Range<usize>>,
+}
+
+impl Content {
+    fn resize(&mut self, length: usize) {
+        if length > self.bytes.len() {
+            self.dirty.push(self.bytes.len()..length);
+        }
+        self.bytes.resize(length, 0);
+    }
+
+    fn flush(&mut self) {
+        let length = self.bytes.len();
+        self.flushed.resize(length, 0);
+        for Range { start, end } in self.dirty.drain(..) {
+            let range = start.min(length)..end.min(length);
+            self.flushed[range.clone()].copy_from_slice(&self.bytes[range]);
+        }
+    }
 }
 
 impl Files {
+    /// How often a file has been flushed.
+    pub(super) fn flush_count(&self) -> u64 {
+        self.flush_count.load(Ordering::Relaxed)
+    }
+
     /// Whether nothing can be added from now on.
     pub(super) fn set_full(&self, is_full: bool) {
         self.faults.is_full.store(is_full, Ordering::Relaxed);
@@ -83,7 +110,7 @@ impl Files {
         let mut state = self.state.lock();
         state.files = state.flushed.clone();
         for file in state.files.values() {
-            let Content { bytes, flushed } = &mut *file.lock();
+            let Content { bytes, flushed, .. } = &mut *file.lock();
             let mut left = flushed.clone();
             // Each sector is as it was, or as it was to be.
             for (n, sector) in bytes.chunks(SECTOR).enumerate() {
@@ -102,6 +129,7 @@ impl Files {
 struct Open {
     content: Arc<Mutex<Content>>,
     at: usize,
+    flush_count: Arc<AtomicU64>,
     faults: Arc<Faults>,
 }
 
@@ -123,7 +151,8 @@ impl Write for Open {
         if end > content.bytes.len() {
             self.faults.space()?;
         }
-        content.bytes.resize(content.bytes.len().max(end), 0);
+        content.resize(content.bytes.len().max(end));
+        content.dirty.push(self.at..end);
         content.bytes[self.at..end].copy_from_slice(bytes);
         self.at = end;
         Ok(bytes.len())
@@ -151,20 +180,20 @@ impl DiskFile for Open {
         if self.faults.next_flush_fails.swap(false, Ordering::Relaxed) {
             return Err(io::Error::other("the disk has failed"));
         }
-        let Content { bytes, flushed } = &mut *self.content.lock();
-        flushed.clone_from(bytes);
+        self.content.lock().flush();
+        self.flush_count.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
     fn set_length(&mut self, length: u64) -> io::Result<()> {
-        let bytes = &mut self.content.lock().bytes;
-        if length > bytes.len() as u64 {
+        let content = &mut *self.content.lock();
+        if length > content.bytes.len() as u64 {
             self.faults.space()?;
         }
         if length > MOST {
             return Err(io::ErrorKind::FileTooLarge.into());
         }
-        bytes.resize(length as usize, 0);
+        content.resize(length as usize);
         Ok(())
     }
 
@@ -186,7 +215,7 @@ impl Disk for Files {
         if access == Access::Create {
             content.lock().bytes.clear();
         }
-        Ok(Box::new(Open { content, at: 0, faults: self.faults.clone() }))
+        Ok(Box::new(Open { content, at: 0, flush_count: self.flush_count.clone(), faults: self.faults.clone() }))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {

@@ -14,6 +14,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::Notify;
 use tokio::time::{sleep, Instant};
 
+use super::ambush::Moment;
 use super::disk::Files;
 use super::network::Incoming;
 use super::world::{NodeId, World};
@@ -128,7 +129,7 @@ impl Host for Life {
     }
 
     fn run_apart(&self, _: &str, work: Boxed<()>) -> io::Result<()> {
-        tokio::spawn(slowed(self.world.clone(), work));
+        tokio::spawn(slowed(self.me(), work));
         Ok(())
     }
 
@@ -154,13 +155,22 @@ impl Host for Life {
 }
 
 /// Work on a disk, which takes its time whenever it goes on.
-async fn slowed(world: World, mut work: Boxed<()>) {
+async fn slowed(life: Arc<Life>, mut work: Boxed<()>) {
+    let Life { world, node, disk, .. } = &*life;
     let mut delay = None;
     poll_fn(|cx| {
-        let waited = delay.get_or_insert_with(|| Box::pin(sleep(world.disk_latency())));
+        let waited = delay.get_or_insert_with(|| Box::pin(sleep(world.disk_latency(*node))));
         ready!(waited.as_mut().poll(cx));
         delay = None;
-        work.as_mut().poll(cx)
+        if !life.is_over() {
+            world.reach(*node, Moment::BeforeFlush);
+        }
+        let flush_count = disk.flush_count();
+        let polled = work.as_mut().poll(cx);
+        if disk.flush_count() > flush_count {
+            world.flushed(*node);
+        }
+        polled
     })
     .await;
 }

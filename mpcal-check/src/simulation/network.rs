@@ -238,6 +238,7 @@ impl World {
             self.network().open(from, to).await;
             self.note(|| format!("{} bytes from {} to {}", bytes.len(), self.name(from), self.name(to)));
             writer.write_all(&bytes).await?;
+            self.heard(from);
         }
         self.network().open(from, to).await;
         writer.shutdown().await

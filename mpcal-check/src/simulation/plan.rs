@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use fastrand::Rng;
 
+use super::ambush::Moment;
+
 /// Something that goes wrong. Nodes are meant by their names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -29,6 +31,10 @@ pub enum Fault {
     FailedFlush(String),
     /// The clock of a node is suddenly ahead by this much more.
     ClockJump(String, Duration),
+    /// Everything that a node writes takes this much longer to reach its disk, for a time.
+    SlowDisk(String, Duration, Duration),
+    /// For a time, one in so many nodes that get to a moment lose power, are killed or are cut off right then.
+    Ambush(Moment, u32, Duration),
 }
 
 impl fmt::Display for Fault {
@@ -44,6 +50,8 @@ impl fmt::Display for Fault {
             Self::FullDisk(node, time) => write!(f, "the disk of {node} is full for {time:.1?}"),
             Self::FailedFlush(node) => write!(f, "the next flush of {node} fails"),
             Self::ClockJump(node, by) => write!(f, "the clock of {node} is ahead by {by:.1?}"),
+            Self::SlowDisk(node, by, time) => write!(f, "the disk of {node} takes {by:.1?} longer for {time:.1?}"),
+            Self::Ambush(moment, one_in, time) => write!(f, "one node in {one_in} is struck {moment} for {time:.1?}"),
         }
     }
 }
@@ -73,6 +81,10 @@ pub struct Faults {
     pub failed_flushes: f64,
     /// [`Fault::ClockJump`]. Default: 2.
     pub clock_jumps: f64,
+    /// [`Fault::SlowDisk`]. Default: 0.
+    pub slow_disks: f64,
+    /// [`Fault::Ambush`], for systems that survive crashes. Default: 0.
+    pub ambushes: f64,
     /// How much faster or slower than the world's a node's clock may be, in parts per million. Default: 200; at most
     /// [`Self::MAX_DRIFT`].
     pub drift: u32,
@@ -92,6 +104,8 @@ impl Default for Faults {
             full_disks: 1.0,
             failed_flushes: 1.0,
             clock_jumps: 2.0,
+            slow_disks: 0.0,
+            ambushes: 0.0,
             drift: 200,
         }
     }
@@ -105,6 +119,30 @@ impl Faults {
     #[must_use]
     pub fn of_the_living() -> Self {
         Self { power_losses: 0.0, kills: 0.0, full_disks: 0.0, failed_flushes: 0.0, ..Self::default() }
+    }
+
+    /// Another mix for each seed: each kind of fault is left out, kept or doubled. One kind often hides what another would
+    /// reveal (Groce and others, *Swarm Testing*, 2012).
+    #[must_use]
+    pub fn varied(&self, seed: u64) -> Self {
+        let mut rng = Rng::with_seed(!seed);
+        let mut vary = |rate: f64| rate * f64::from(rng.u8(..3));
+        Self {
+            during: self.during,
+            power_losses: vary(self.power_losses),
+            kills: vary(self.kills),
+            pauses: vary(self.pauses),
+            partitions: vary(self.partitions),
+            deafness: vary(self.deafness),
+            slowness: vary(self.slowness),
+            cuts: vary(self.cuts),
+            full_disks: vary(self.full_disks),
+            failed_flushes: vary(self.failed_flushes),
+            clock_jumps: vary(self.clock_jumps),
+            slow_disks: vary(self.slow_disks),
+            ambushes: vary(self.ambushes),
+            drift: self.drift,
+        }
     }
 
     /// Nothing goes wrong, and all clocks are right.
@@ -122,9 +160,17 @@ impl Faults {
             full_disks: 0.0,
             failed_flushes: 0.0,
             clock_jumps: 0.0,
+            slow_disks: 0.0,
+            ambushes: 0.0,
             drift: 0,
         }
     }
+}
+
+/// A time of at most so many seconds. It is as often between a hundredth and a tenth of that as between a tenth and all of
+/// it: what a system does meanwhile takes any of these times.
+pub(super) fn seconds(rng: &mut Rng, most: f64) -> Duration {
+    Duration::from_secs_f64(most * 0.001_f64.powf(rng.f64()))
 }
 
 /// What goes wrong in a run, each fault at its time since the start.
@@ -139,9 +185,6 @@ impl Plan {
             return Self(plan);
         }
         let one = |rng: &mut Rng| nodes[rng.usize(..nodes.len())].clone();
-        // As often between a hundredth and a tenth of a second as between a tenth and a second: what a system does meanwhile
-        // takes any of these times.
-        let seconds = |rng: &mut Rng, most: f64| Duration::from_secs_f64(most * 0.001_f64.powf(rng.f64()));
         let mut add = |rng: &mut Rng, rate: f64, fault: &dyn Fn(&mut Rng) -> Fault| {
             let mut at = 0.0;
             loop {
@@ -172,6 +215,11 @@ impl Plan {
         add(rng, faults.full_disks, &|rng| Fault::FullDisk(one(rng), seconds(rng, 4.0)));
         add(rng, faults.failed_flushes, &|rng| Fault::FailedFlush(one(rng)));
         add(rng, faults.clock_jumps, &|rng| Fault::ClockJump(one(rng), seconds(rng, 10.0)));
+        let long = |rng: &mut Rng| Duration::from_millis(rng.u64(1_000..8_000));
+        add(rng, faults.slow_disks, &|rng| Fault::SlowDisk(one(rng), seconds(rng, 1.0), long(rng)));
+        add(rng, faults.ambushes, &|rng| {
+            Fault::Ambush(Moment::ALL[rng.usize(..Moment::ALL.len())], rng.u32(2..=8), long(rng))
+        });
         plan.sort_by_key(|(at, _)| *at);
         Self(plan)
     }

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use mpcal_runtime::host::within;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, Instant};
 
+use super::ambush::Ambushes;
 use super::disk::Files;
 use super::host::Life;
 use super::network::Network;
@@ -45,6 +46,7 @@ struct Shared {
     chance: Mutex<Chance>,
     nodes: Vec<Node>,
     network: Network,
+    ambushes: Mutex<Ambushes>,
     invariants: Mutex<Vec<(String, Invariant)>>,
     trace: Mutex<Trace>,
     failure: Mutex<Option<Failure>>,
@@ -76,6 +78,8 @@ struct NodeState {
     life: Option<(Arc<Life>, AbortHandle)>,
     /// How much its clock is ahead.
     ahead: Duration,
+    /// How much longer its disk takes.
+    disk_delay: Duration,
 }
 
 impl Node {
@@ -99,6 +103,7 @@ impl World {
             chance: Mutex::new(chance),
             nodes,
             network: Network::default(),
+            ambushes: Mutex::new(Ambushes::new(seeds.fork())),
             invariants: Mutex::new(invariants),
             trace: Mutex::new(trace),
             failure: Mutex::default(),
@@ -140,6 +145,10 @@ impl World {
         &self.0.network
     }
 
+    pub(super) fn ambushes(&self) -> MutexGuard<'_, Ambushes> {
+        self.0.ambushes.lock()
+    }
+
     pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
         (0..self.0.nodes.len()).map(NodeId)
     }
@@ -168,10 +177,11 @@ impl World {
         Duration::from_micros(100 + network.u64(..most))
     }
 
-    pub(super) fn disk_latency(&self) -> Duration {
+    pub(super) fn disk_latency(&self, node: NodeId) -> Duration {
+        let delay = self.0.nodes.get(node.0).map_or(Duration::ZERO, |node| node.state.lock().disk_delay);
         let disks = &mut self.0.chance.lock().disks;
         let most = if disks.u8(..20) == 0 { 30_000 } else { 1_000 };
-        Duration::from_micros(50 + disks.u64(..most))
+        delay + Duration::from_micros(50 + disks.u64(..most))
     }
 
     pub(super) fn port(&self) -> u16 {
@@ -313,6 +323,10 @@ impl World {
             it.disk.fail_next_flush();
             it.has_disk_trouble.store(true, Ordering::Relaxed);
         }
+    }
+
+    pub(super) fn slow_disk(&self, node: NodeId, by: Duration) {
+        self.0.nodes[node.0].state.lock().disk_delay = by;
     }
 
     pub(super) fn jump(&self, node: NodeId, by: Duration) {
