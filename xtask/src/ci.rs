@@ -72,7 +72,12 @@ fn tests() -> Result<()> {
     run(&mut command("java", "-version"))?;
     let corpus = tools::standard_modules(&jar)?;
     // Whoever reads it wants to know all that has failed.
-    run(cargo("test --workspace --locked --no-fail-fast").env("TLA2TOOLS_JAR", jar).env("TLA_CORPUS", corpus))
+    let mut test = cargo("test --workspace --locked --no-fail-fast");
+    match tools::path_with_etcdctl() {
+        Ok(path) => _ = test.env("PATH", path),
+        Err(error) => println!("skipped: the session with `etcdctl`, which cannot be fetched: {error:#}"),
+    }
+    run(test.env("TLA2TOOLS_JAR", jar).env("TLA_CORPUS", corpus))
 }
 
 fn light() -> Result<()> {

@@ -1,7 +1,8 @@
 //! What is fetched with Python's pip where it is not there: the tools of TLA+ in one jar, which also has the standard modules,
-//! and mdbook.
+//! and mdbook. And `etcdctl`, which is fetched with apt.
 
 use std::env;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -47,6 +48,30 @@ pub fn mdbook() -> Result<PathBuf> {
             .arg(wanted))?;
     }
     Ok(program)
+}
+
+/// A `PATH` with `etcdctl` in it. If that is not installed, Debian's package is unpacked below `target`, which needs no
+/// privileges and leaves the system as it is.
+pub fn path_with_etcdctl() -> Result<OsString> {
+    let path = env::var_os("PATH").unwrap_or_default();
+    if Command::new("etcdctl").arg("version").output().is_ok() {
+        return Ok(path);
+    }
+    let directory = root().join("target/etcdctl");
+    let programs = directory.join("usr/bin");
+    if !programs.join("etcdctl").is_file() {
+        fs::create_dir_all(directory.join("lists/partial"))?;
+        for task in ["update", "download etcd-client"] {
+            let mut apt = command("apt-get", "-qq -o Acquire::Languages=none -o Acquire::Retries=0");
+            apt.arg("-o").arg(format!("Dir::State::Lists={}", directory.join("lists").display()));
+            apt.arg("-o").arg(format!("Dir::Cache={}", directory.display()));
+            run(apt.args(task.split(' ')).current_dir(&directory))?;
+        }
+        let is_package = |path: &PathBuf| path.extension().is_some_and(|extension| extension == "deb");
+        let package = entries(&directory)?.into_iter().find(is_package).context("apt has fetched nothing")?;
+        run(command("dpkg-deb", "--extract").arg(package).arg(&directory))?;
+    }
+    Ok(env::join_paths(env::split_paths(&path).chain([programs]))?)
 }
 
 /// The directory of the standard modules: a corpus for the parser.
