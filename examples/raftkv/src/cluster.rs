@@ -10,7 +10,7 @@ use anyhow::{ensure, Context, Result};
 use mpcal_runtime::host::{self, Listener};
 use mpcal_runtime::resource::{
     input, output, Batched, Delivery, Durable, DurableLog, Each, Family, Input, InputSender, MailboxConfig, Mailboxes,
-    Output, Secret, Shared, Timer,
+    Output, Secret, Shared, Timer, Tls,
 };
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
@@ -73,6 +73,8 @@ pub struct Cluster {
     pub etcd: BTreeMap<i64, SocketAddr>,
     /// What servers and clients must know.
     pub secret: Option<Secret>,
+    /// What this server shows to the others, and asks of them.
+    pub tls: Option<Tls>,
     /// The directory where each life of a server records its steps, for `mpcal-build trace`.
     pub step_log: Option<PathBuf>,
     /// Where the addresses are from, for errors.
@@ -131,10 +133,16 @@ impl Handle {
         &self.machine
     }
 
+    /// Its snapshot, and the entries that follow. They may be of different moments, and may not be on disk yet.
+    #[must_use]
+    pub fn log(&self) -> (Snapshot, Seq<Entry>) {
+        (self.snapshot.load(), self.log.load())
+    }
+
     /// All that is known of it. Parts of it may be of different moments.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (log, snapshot) = (self.log.load(), self.snapshot.load());
+        let (snapshot, log) = self.log();
         let members = log.iter().last().map_or(&snapshot.members, |entry| &entry.members);
         Status {
             server: self.id,
@@ -177,6 +185,7 @@ impl Cluster {
             model: constants.identity(),
             max_frame: MAX_MESSAGE,
             secret: self.secret.clone(),
+            tls: self.tls.clone(),
             ..MailboxConfig::default()
         };
         let addresses = self.servers.iter().map(|(id, (peers, _))| (*id, *peers)).collect();

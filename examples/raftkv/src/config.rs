@@ -5,6 +5,12 @@
 //! secret_file = "cluster.secret"     # optional: what servers and clients must know, at least 16 bytes
 //! leases = true                      # optional: leaders answer reads by themselves, see `promises.rs`
 //!
+//! [tls]                              # optional: mutual TLS between servers
+//! authority = "authority.pem"
+//! certificate = "server.pem"
+//! key = "server.key"
+//! name = "raftkv"                    # the DNS name that every certificate is valid for
+//!
 //! [[server]]
 //! peers = "127.0.0.1:7700"           # where server 1 listens for the other servers
 //! clients = "127.0.0.1:7701"         # and for clients
@@ -21,7 +27,7 @@ use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 
 use anyhow::{ensure, Context, Result};
-use mpcal_runtime::resource::Secret;
+use mpcal_runtime::resource::{Secret, Tls};
 use serde::Deserialize;
 
 use crate::cluster::Cluster;
@@ -48,7 +54,17 @@ struct Document {
     history: Option<i64>,
     #[serde(default)]
     leases: bool,
+    tls: Option<TlsFiles>,
     server: Vec<Entry>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct TlsFiles {
+    authority: PathBuf,
+    certificate: PathBuf,
+    key: PathBuf,
+    name: String,
 }
 
 #[derive(Deserialize)]
@@ -80,6 +96,10 @@ pub fn load(path: &Path) -> Result<Cluster> {
     let document: Document = toml::from_str(&text).with_context(|| path.display().to_string())?;
     let directory = path.parent().unwrap_or(Path::new(""));
     let secret = document.secret_file.map(|file| secret(&directory.join(file))).transpose()?;
+    let tls = document.tls.map(|TlsFiles { authority, certificate, key, name }| {
+        Tls::from_files(directory.join(authority), directory.join(certificate), directory.join(key), &name)
+    });
+    let tls = tls.transpose().with_context(|| format!("{}: [tls]", path.display()))?;
     let (mut servers, mut etcd) = (BTreeMap::new(), BTreeMap::new());
     for (id, server) in (1..).zip(&document.server) {
         let address = |text: &str| address(text).with_context(|| format!("{}: server {id}", path.display()));
@@ -93,7 +113,7 @@ pub fn load(path: &Path) -> Result<Cluster> {
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;
     let (data, source) = (directory.join(document.data), path.display().to_string());
-    Ok(Cluster { constants, data, servers, etcd, secret, step_log: None, source })
+    Ok(Cluster { constants, data, servers, etcd, secret, tls, step_log: None, source })
 }
 
 /// A secret in a file.
@@ -123,5 +143,5 @@ pub fn local(servers: i64, keep: i64, data: PathBuf, base_port: u16) -> Cluster 
     let pairs = (1..=servers).filter_map(|id| Some((id, (addresses.next()?, addresses.next()?))));
     let servers: BTreeMap<_, _> = pairs.collect();
     let (constants, etcd, source) = (constants(servers.len(), keep), BTreeMap::new(), "--base-port".to_owned());
-    Cluster { constants, data, servers, etcd, secret: None, step_log: None, source }
+    Cluster { constants, data, servers, etcd, secret: None, tls: None, step_log: None, source }
 }

@@ -2,8 +2,10 @@
 
 mod cluster;
 
-use std::net::{Ipv4Addr, SocketAddr};
-use std::process::Command;
+use std::fs;
+use std::io::{self, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use raftkv::client::Client;
@@ -12,7 +14,7 @@ use raftkv::model::Wish;
 use raftkv::wire::Ask;
 use serde_json::json;
 
-use crate::cluster::{raftkv, text, Cluster};
+use crate::cluster::{free_port, raftkv, text, Cluster, System};
 
 #[test]
 fn a_cluster_goes_on_when_its_leader_is_killed() {
@@ -127,7 +129,7 @@ fn a_measurement_says_what_it_measured() {
     let plotted = plot.to_str().expect("it is a plain name");
     let report =
         cluster.json(&["bench", "--clients", "8", "--duration", "1", "--mix", "a", "--keys", "100", "--plot", plotted]);
-    assert!(std::fs::read_to_string(&plot).is_ok_and(|svg| svg.starts_with("<svg")), "there is no plot");
+    assert!(fs::read_to_string(&plot).is_ok_and(|svg| svg.starts_with("<svg")), "there is no plot");
     let number = |name: &str| report[name].as_f64().unwrap_or_else(|| panic!("{name}: {report}"));
     assert!(number("commands") > 0.0 && number("failures") == 0.0, "{report}");
     assert!(0.0 < number("p50") && number("p50") <= number("p99") && number("p99") <= number("max"), "{report}");
@@ -148,4 +150,42 @@ fn a_wish_for_a_server_outside_the_cluster_costs_its_connection() {
     assert!(asked.is_err(), "{asked:?}");
     assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
     assert_eq!(cluster.json(&["members"]), json!({ "members": [1, 2, 3], "leader": leader + 1 }));
+}
+
+#[test]
+fn a_server_without_a_certificate_is_left_out() {
+    let mut cluster = Cluster::new(System::Raftkv);
+    let certified = rcgen::generate_simple_self_signed(["raftkv".to_owned()]).expect("the name is valid");
+    let write = |name, text: String| fs::write(cluster.path(name), text).expect("a file can be written");
+    write("all.pem", certified.cert.pem());
+    write("all.key", certified.signing_key.serialize_pem());
+    let plain = fs::read_to_string(cluster.path("cluster.toml")).expect("it can be read");
+    let tls = "[tls]\nauthority = 'all.pem'\ncertificate = 'all.pem'\nkey = 'all.key'\nname = 'raftkv'\n";
+    write("cluster.toml", format!("{plain}{tls}"));
+    write("server-3.toml", plain);
+    cluster.run_all();
+    assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
+    let status = cluster.json(&["status"]);
+    assert_eq!((&status[2]["term"], &status[2]["last"]), (&json!(0), &json!(0)), "{status}");
+}
+
+#[test]
+fn prometheus_is_told_of_steps() {
+    let (mut cluster, address) = (Cluster::new(System::Raftkv), format!("127.0.0.1:{}", free_port()));
+    let server = cluster.server(0).args(["--metrics", &address]).stderr(Stdio::null()).spawn();
+    cluster.servers[0] = Some(server.expect("it starts"));
+    // Without a third server, the first one has to take part.
+    cluster.run(1);
+    assert_eq!(cluster.json(&["put", "key", "value"])["version"], 1);
+    let mut stream = TcpStream::connect(address).expect("it listens");
+    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").expect("it reads");
+    let page = io::read_to_string(stream).expect("it answers");
+    let counts_steps = |line: &str| line.contains("commits") && line.contains("\"serve\"") && !line.ends_with(" 0");
+    assert!(page.lines().any(counts_steps), "{page}");
+}
+
+#[test]
+fn the_shell_completes_commands_and_options() {
+    let script = text(&Command::new(raftkv()).args(["completions", "bash"]).output().expect("it runs"));
+    assert!(["complete -F", "members", "--endpoints"].iter().all(|word| script.contains(word)), "{script}");
 }

@@ -1,4 +1,4 @@
-//! The session with `etcdctl` in the README.
+//! Clients that others have written: the session with `etcdctl` in the README, and the crate `etcd-client`.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
@@ -38,4 +38,15 @@ fn etcdctl_sees_what_the_readme_says() {
     drop(commands);
     assert_eq!(lines.recv_timeout(LIMIT), Err(mpsc::RecvTimeoutError::Disconnected), "there is more");
     assert!(shell.wait().expect("it has ended").success());
+}
+
+#[test]
+#[ignore = "builds the crate etcd-client, which needs `protoc`"]
+fn the_crate_etcd_client_works_unchanged() {
+    let cluster = Cluster::start();
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["run", "--manifest-path", "tests/etcd/foreign/Cargo.toml"]);
+    cargo.args(["--target-dir", concat!(env!("CARGO_TARGET_TMPDIR"), "/foreign"), "--"]);
+    cargo.args(cluster.etcd.iter().map(|port| format!("127.0.0.1:{port}")));
+    assert!(cargo.status().expect("there is cargo").success());
 }
