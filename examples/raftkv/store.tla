@@ -150,8 +150,8 @@ Perform(store, actions, revision, changes, results) ==
                           after |-> written[key]]]
            leases == Leases(Attached(store.leases, found, written), action)
            after == [store EXCEPT !.keys = Updated(@, action, written), !.leases = leases]
-           \* Nobody asks what a lease takes with it.
-           told == IF action.op \in {Revoke, Expire} THEN Nothing ELSE found
+           \* Nobody asks what a lease takes with it. As `found` is always needed, the store can be changed in place.
+           told == IF DOMAIN found = {} \/ action.op \in {Revoke, Expire} THEN Nothing ELSE found
        IN Perform(IF action.op = Compact THEN Forget(after, action.revision) ELSE after, Tail(actions), revision,
                   changed @@ changes, Append(results, told))
 
@@ -206,8 +206,8 @@ IsDone(machine, request) == Session(machine, request.client).number >= request.n
 CarryOut(machine, index, request) ==
   IF request.client = Nobody \/ IsDone(machine, request) \/ request.seen < machine.forgotten THEN machine
   ELSE LET done == Run(machine.store, request.command)
-       IN Remember([machine EXCEPT !.store = done.store], index, request.client,
-                   [number |-> request.number, outcome |-> done.outcome])
+           after == [machine EXCEPT !.store = done.store]
+       IN Remember(after, index, request.client, [number |-> request.number, outcome |-> done.outcome])
 
 RECURSIVE CarryOutAll(_, _, _)
 CarryOutAll(machine, index, entries) ==

@@ -237,7 +237,7 @@ impl Cluster {
         // Who leads has leases expire, whoever granted them.
         let _etcd = (!self.etcd.is_empty()).then(|| etcd::Door::open(etcd, self, client, handle.clone()));
         let mut _heart = JoinSet::new();
-        _heart.spawn(host::task(beats(handle.machine().clone(), beat)));
+        _heart.spawn(host::task(beats(handle.clone(), beat)));
         Ok(Server { node, handle, _heart, _door, _etcd })
     }
 
@@ -254,16 +254,29 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
     StepLog::create(&path).with_context(|| format!("cannot create {}", path.display()))
 }
 
-/// Has the leader send heartbeats: again and again, and soon after it has carried out something. So the others, who answer reads
-/// and watches, hear of what is committed even if nothing else is to be sent.
-async fn beats(machine: Shared<Machine>, beat: InputSender<bool>) {
-    let mut seen = 0;
-    loop {
-        if let Ok(version) = host::timeout(HEARTBEAT, machine.changed(seen)).await {
-            seen = version;
-            host::sleep(SOON).await;
+/// Has the leader send heartbeats: at intervals, and soon after it has carried out something, unless newer entries have told of
+/// that. So the others, who answer reads and watches, hear of what is committed even if nothing else is to be sent.
+async fn beats(server: Handle, beat: InputSender<bool>) {
+    let regular = async {
+        loop {
+            host::sleep(HEARTBEAT).await;
+            // One that waits to be sent is enough.
+            let _ = beat.try_send(true);
         }
-        // One that waits to be sent is enough.
-        let _ = beat.try_send(true);
-    }
+    };
+    let early = async {
+        let (mut role, mut seen) = (0, 0);
+        loop {
+            while server.leader() != Some(server.id) {
+                role = server.leader.changed(role).await;
+            }
+            seen = server.machine.changed(seen).await;
+            let length = server.log.load().len();
+            host::sleep(SOON).await;
+            if server.log.load().len() == length {
+                let _ = beat.try_send(true);
+            }
+        }
+    };
+    futures_util::future::join(regular, early).await;
 }

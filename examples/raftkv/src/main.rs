@@ -21,11 +21,12 @@ mod serve;
 mod transaction;
 
 use std::process::ExitCode;
-use std::thread;
+use std::{io, thread};
 
 use anyhow::Result;
 use clap::{CommandFactory, Parser};
 use raftkv::client::Error;
+use tokio::runtime::{Builder, Runtime};
 
 use crate::arguments::{Arguments, Command};
 
@@ -40,16 +41,23 @@ const TIMED_OUT: u8 = 4;
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // The other half is for the log and the network: with two processors, a second thread cost more than it brought.
-    let threads = thread::available_parallelism().map_or(1, |all| all.get().div_ceil(2));
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build();
-    match runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
+    match runtime().map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
         Ok(code) => code,
         Err(error) => {
             eprintln!("Error: {error:#}");
             let late = matches!(error.downcast_ref(), Some(Error::TimedOut));
             ExitCode::from(if late { TIMED_OUT } else { FAILURE })
         }
+    }
+}
+
+/// Tasks get half of the processors; the other half is for the log and the network.
+fn runtime() -> io::Result<Runtime> {
+    match thread::available_parallelism().map_or(1, |all| all.get().div_ceil(2)) {
+        // This scheduler runs tasks in the order in which they were woken, so a connection writes many answers at once. The
+        // other one runs the connection after each of them.
+        1 => Builder::new_current_thread().enable_all().build(),
+        threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
     }
 }
 
