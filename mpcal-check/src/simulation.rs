@@ -226,6 +226,11 @@ impl World {
                 self.network().block(&some, &others);
                 self.network().block(&others, &some);
             }
+            Fault::Split(nodes, _) => {
+                let (some, others) = self.split(nodes);
+                self.network().block(&some, &others);
+                self.network().block(&others, &some);
+            }
             Fault::Deaf(node, _) => self.with(node, |node, others| self.network().block(others, &[node])),
             Fault::Slow(node, by, _) => self.with(node, |node, _| self.network().slow(node, *by)),
             Fault::Cut(node) => self.with(node, |node, _| self.network().cut(node)),
@@ -251,6 +256,11 @@ impl World {
                 self.network().unblock(&some, &others);
                 self.network().unblock(&others, &some);
             }
+            Fault::Split(nodes, _) => {
+                let (some, others) = self.split(nodes);
+                self.network().unblock(&some, &others);
+                self.network().unblock(&others, &some);
+            }
             Fault::Deaf(node, _) => self.with(node, |node, others| self.network().unblock(others, &[node])),
             Fault::Slow(node, ..) => self.with(node, |node, _| self.network().slow(node, Duration::ZERO)),
             Fault::FullDisk(node, _) => self.with(node, |node, _| self.set_full(node, false)),
@@ -267,11 +277,15 @@ impl World {
         }
     }
 
+    /// Nodes with these names, and the other nodes.
+    fn split(&self, names: &[String]) -> (Vec<NodeId>, Vec<NodeId>) {
+        self.nodes().partition(|node| names.iter().any(|name| name == self.name(*node)))
+    }
+
     /// Nodes with these names, and the others, among them the scene.
     fn sides(&self, names: &[String]) -> (Vec<NodeId>, Vec<NodeId>) {
         let scene = NodeId(self.nodes().count());
-        let (some, mut others): (Vec<_>, Vec<_>) =
-            self.nodes().partition(|node| names.iter().any(|name| name == self.name(*node)));
+        let (some, mut others) = self.split(names);
         others.push(scene);
         (some, others)
     }
@@ -285,6 +299,7 @@ impl Fault {
             | Self::Kill(_, time)
             | Self::Pause(_, time)
             | Self::Partition(_, time)
+            | Self::Split(_, time)
             | Self::Deaf(_, time)
             | Self::Slow(_, _, time)
             | Self::SlowDisk(_, _, time)

@@ -19,6 +19,8 @@ pub enum Fault {
     Pause(String, Duration),
     /// Nothing passes between these nodes and the others for a time, in either direction.
     Partition(Vec<String>, Duration),
+    /// The same, but the scene still reaches both sides.
+    Split(Vec<String>, Duration),
     /// Nothing reaches a node for a time; what it sends arrives.
     Deaf(String, Duration),
     /// Everything that a node sends takes this much longer, for a time.
@@ -44,6 +46,7 @@ impl fmt::Display for Fault {
             Self::Kill(node, time) => write!(f, "{node} is killed, and started again after {time:.1?}"),
             Self::Pause(node, time) => write!(f, "{node} is stopped for {time:.1?}"),
             Self::Partition(nodes, time) => write!(f, "{} cut off from the others for {time:.1?}", nodes.join(", ")),
+            Self::Split(nodes, time) => write!(f, "{} cut off from all but the scene for {time:.1?}", nodes.join(", ")),
             Self::Deaf(node, time) => write!(f, "nothing reaches {node} for {time:.1?}"),
             Self::Slow(node, by, time) => write!(f, "what {node} sends takes {by:.1?} longer for {time:.1?}"),
             Self::Cut(node) => write!(f, "the connections of {node} break"),
@@ -69,6 +72,8 @@ pub struct Faults {
     pub pauses: f64,
     /// [`Fault::Partition`]. Default: 3.
     pub partitions: f64,
+    /// [`Fault::Split`]. Default: 0.
+    pub splits: f64,
     /// [`Fault::Deaf`]. Default: 2.
     pub deafness: f64,
     /// [`Fault::Slow`]. Default: 2.
@@ -98,6 +103,7 @@ impl Default for Faults {
             kills: 3.0,
             pauses: 3.0,
             partitions: 3.0,
+            splits: 0.0,
             deafness: 2.0,
             slowness: 2.0,
             cuts: 6.0,
@@ -133,6 +139,7 @@ impl Faults {
             kills: vary(self.kills),
             pauses: vary(self.pauses),
             partitions: vary(self.partitions),
+            splits: vary(self.splits),
             deafness: vary(self.deafness),
             slowness: vary(self.slowness),
             cuts: vary(self.cuts),
@@ -154,6 +161,7 @@ impl Faults {
             kills: 0.0,
             pauses: 0.0,
             partitions: 0.0,
+            splits: 0.0,
             deafness: 0.0,
             slowness: 0.0,
             cuts: 0.0,
@@ -199,13 +207,14 @@ impl Plan {
         add(rng, faults.power_losses, &|rng| Fault::PowerLoss(one(rng), seconds(rng, 5.0)));
         add(rng, faults.kills, &|rng| Fault::Kill(one(rng), seconds(rng, 3.0)));
         add(rng, faults.pauses, &|rng| Fault::Pause(one(rng), seconds(rng, 4.0)));
-        add(rng, faults.partitions, &|rng| {
+        let some = |rng: &mut Rng| {
             let mut cut_off: Vec<_> = nodes.iter().filter(|_| rng.bool()).cloned().collect();
             if cut_off.is_empty() || cut_off.len() == nodes.len() {
                 cut_off = vec![one(rng)];
             }
-            Fault::Partition(cut_off, seconds(rng, 8.0))
-        });
+            cut_off
+        };
+        add(rng, faults.partitions, &|rng| Fault::Partition(some(rng), seconds(rng, 8.0)));
         add(rng, faults.deafness, &|rng| Fault::Deaf(one(rng), seconds(rng, 6.0)));
         add(rng, faults.slowness, &|rng| {
             let by = Duration::from_millis(1 + rng.u64(..400));
@@ -220,6 +229,7 @@ impl Plan {
         add(rng, faults.ambushes, &|rng| {
             Fault::Ambush(Moment::ALL[rng.usize(..Moment::ALL.len())], rng.u32(2..=8), long(rng))
         });
+        add(rng, faults.splits, &|rng| Fault::Split(some(rng), long(rng)));
         plan.sort_by_key(|(at, _)| *at);
         Self(plan)
     }

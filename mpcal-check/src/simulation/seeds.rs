@@ -42,6 +42,7 @@ impl fmt::Display for Checked {
 /// there were as many faults as `FAULTS` says.
 ///
 /// `SIMULATION_SEED` asks for one seed, `SIMULATION_FAULTS` for some faults of its plan: with these, a failure is repeated.
+/// `SHRINKING` says how many seconds may be spent on making its plan shorter; the default is 60.
 ///
 /// # Panics
 /// If a run fails: with its seed, a plan that is as short as could be found, the end of what happened, and how to repeat
@@ -73,7 +74,8 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> Checked {
         checked.elapsed = start.elapsed();
         if found.outcome.is_err() {
             let places = only.clone().unwrap_or_else(|| (0..found.plan.0.len()).collect());
-            let (places, found) = shrink(&run, places, found);
+            let (places, found) =
+                shrink(&run, places, found, number("SHRINKING").map_or(SHRINKING, Duration::from_secs));
             panic!("{}", report(&found, &places));
         }
         if (seed % TWICE == 0 || one.is_some()) && run(again()).trace != found.trace {
@@ -87,13 +89,18 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> Checked {
 }
 
 /// Leaves out faults as long as the run fails without them.
-fn shrink<T>(run: &impl Fn(Simulation) -> Run<T>, mut places: Vec<usize>, mut found: Run<T>) -> (Vec<usize>, Run<T>) {
+fn shrink<T>(
+    run: &impl Fn(Simulation) -> Run<T>,
+    mut places: Vec<usize>,
+    mut found: Run<T>,
+    limit: Duration,
+) -> (Vec<usize>, Run<T>) {
     let (start, mut attempts, mut size) = (Instant::now(), 0, places.len().div_ceil(2));
     while size > 0 {
         let mut at = 0;
         while at < places.len() {
             attempts += 1;
-            if attempts > ATTEMPTS || start.elapsed() > SHRINKING {
+            if attempts > ATTEMPTS || start.elapsed() >= limit {
                 return (places, found);
             }
             let mut fewer = places.clone();
