@@ -7,7 +7,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// Identifies the model: nodes that run another one are refused.
-    pub const MODEL_HASH: u64 = 0xdf58_2d4b_aa3c_5ee5;
+    pub const MODEL_HASH: u64 = 0x3dcc_1ffa_e7d3_d119;
 
     /// `Put == "put"`, store.tla:36
     pub const PUT: rt::Str = rt::Str::literal("put");
@@ -535,12 +535,13 @@ mod model {
                 {
                     machine
                 } else {
-                    let done = self.run(&machine.store, &request.command)?;
+                    let done = self.run(machine.store, &request.command)?;
+                    let after = Machine {
+                        store: done.store,
+                        ..machine
+                    };
                     self.remember(
-                        Machine {
-                            store: done.store,
-                            ..machine
-                        },
+                        after,
                         index,
                         request.client,
                         &Session {
@@ -576,7 +577,7 @@ mod model {
         }
 
         /// `Run`, store.tla:168
-        pub fn run(&self, store: &Store, command: &Command) -> rt::Eval<DoneRecord> {
+        pub fn run(&self, store: Store, command: &Command) -> rt::Eval<DoneRecord> {
             let met = rt::for_all(
                 &rt::range(1, rt::len(&command.conditions))?,
                 |i| self.is_met(&store.keys, command.conditions.at(*i)?),
@@ -586,8 +587,8 @@ mod model {
             } else {
                 command.otherwise.clone()
             };
-            let possible = self.are_possible(store, &actions)?;
-            let next = rt::add(self.revision(store)?, 1)?;
+            let possible = self.are_possible(&store, &actions)?;
+            let next = rt::add(self.revision(&store)?, 1)?;
             let done = self
                 .perform(
                     store,
@@ -787,7 +788,7 @@ mod model {
         /// `Perform`, store.tla:143
         pub fn perform(
             &self,
-            store: &Store,
+            store: Store,
             actions: rt::Seq<Action>,
             revision: i64,
             changes: rt::Function<rt::Str, Change>,
@@ -796,52 +797,11 @@ mod model {
             let _descent = rt::descend("Perform")?;
             Ok(
                 if actions.is_empty() {
-                    Done {
-                        store: store.clone(),
-                        changes,
-                        results,
-                    }
+                    Done { store, changes, results }
                 } else {
                     let action = rt::head(&actions)?;
-                    let found = rt::lazy(|| -> rt::Eval<rt::Function<rt::Str, Content>> {
-                        self.found(store, &action)
-                    });
-                    let written = {
-                        let action_2 = &action;
-                        let found_2 = rt::lazy(|| -> rt::Eval<
-                            rt::Function<rt::Str, Content>,
-                        > { found.clone() });
-                        let revision_2 = revision;
-                        let before = rt::lazy(|| -> rt::Eval<Content> {
-                            Ok(self.lookup(rt::needed(&found_2)?, action_2.key()?))
-                        });
-                        if action_2.op() == ActionOp::Put {
-                            rt::single(
-                                action_2.key()?,
-                                &Content {
-                                    value: action_2.value()?.clone(),
-                                    version: rt::add(rt::needed(&before)?.version, 1)?,
-                                    created: if rt::needed(&before)?.version == 0 {
-                                        revision_2
-                                    } else {
-                                        rt::needed(&before)?.created
-                                    },
-                                    modified: revision_2,
-                                    lease: *action_2.lease()?,
-                                },
-                            )
-                        } else if action_2.op() == ActionOp::Delete
-                            || action_2.op() == ActionOp::Revoke
-                            || action_2.op() == ActionOp::Expire
-                        {
-                            rt::function(
-                                &rt::domain(rt::needed(&found_2)?),
-                                |key| Ok(self.absent()),
-                            )?
-                        } else {
-                            self.nothing()?
-                        }
-                    };
+                    let found = self.found(&store, &action)?;
+                    let written = self.written(&action, &found, revision)?;
                     let changed = rt::function(
                         &rt::domain(&written),
                         |key| -> rt::Eval<Change> {
@@ -849,7 +809,7 @@ mod model {
                                 before: if changes.get(key).is_some() {
                                     changes.at(key)?.before.clone()
                                 } else {
-                                    self.lookup(rt::needed(&found)?, key)
+                                    self.lookup(&found, key)
                                 },
                                 after: written.at(key)?.clone(),
                             })
@@ -857,70 +817,23 @@ mod model {
                     )?;
                     let leases = self
                         .leases(
-                            {
-                                let leases = &store.leases;
-                                let found_2 = rt::lazy(|| -> rt::Eval<
-                                    rt::Function<rt::Str, Content>,
-                                > { found.clone() });
-                                let written_2 = &written;
-                                let keys = rt::domain(written_2);
-                                let concerned = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
-                                    Ok(
-                                        rt::difference(
-                                            &rt::union(
-                                                &rt::map(
-                                                    &keys,
-                                                    |key| -> rt::Eval<i64> {
-                                                        Ok(self.lookup(rt::needed(&found_2)?, key).lease)
-                                                    },
-                                                )?,
-                                                &rt::map(
-                                                    &keys,
-                                                    |key| -> rt::Eval<i64> { Ok(written_2.at(key)?.lease) },
-                                                )?,
-                                            ),
-                                            &rt::Set::<i64>::from([0]),
-                                        ),
-                                    )
-                                });
-                                if leases.is_empty() || rt::needed(&concerned)?.is_empty() {
-                                    leases.clone()
-                                } else {
-                                    rt::merge(
-                                        rt::function(
-                                            rt::needed(&concerned)?,
-                                            |lease| -> rt::Eval<Lease> {
-                                                let mut changed_2 = leases.at(lease)?.clone();
-                                                changed_2.keys = rt::union(
-                                                    &rt::difference(&changed_2.keys, &keys),
-                                                    &rt::filter(
-                                                        &keys,
-                                                        |key| Ok(written_2.at(key)?.lease == *lease),
-                                                    )?,
-                                                );
-                                                Ok(changed_2)
-                                            },
-                                        )?,
-                                        leases,
-                                    )
-                                }
-                            },
+                            self.attached(&store.leases, &found, &written)?,
                             &action,
                         )?;
                     let after = Store {
-                        keys: self.updated(store.keys.clone(), &action, written),
+                        keys: self.updated(store.keys, &action, written),
                         leases,
-                        ..store.clone()
+                        ..store
                     };
-                    let told = if action.op() == ActionOp::Revoke
+                    let told = if found.is_empty() || action.op() == ActionOp::Revoke
                         || action.op() == ActionOp::Expire
                     {
                         self.nothing()?
                     } else {
-                        found.clone()?
+                        found
                     };
                     self.perform(
-                        &if let Action::Compact { revision: action_revision, .. } = &action {
+                        if let Action::Compact { revision: action_revision, .. } = &action {
                             self.forget(after, *action_revision)?
                         } else {
                             after
@@ -983,6 +896,89 @@ mod model {
         /// `Nothing == [key \in {} |-> Absent]`, store.tla:30
         pub fn nothing(&self) -> rt::Eval<rt::Function<rt::Str, Content>> {
             rt::function(&rt::Set::<rt::Str>::new(), |key| Ok(self.absent()))
+        }
+
+        /// `Written`, store.tla:109
+        pub fn written(
+            &self,
+            action: &Action,
+            found: &rt::Function<rt::Str, Content>,
+            revision: i64,
+        ) -> rt::Eval<rt::Function<rt::Str, Content>> {
+            let before = rt::lazy(|| -> rt::Eval<Content> {
+                Ok(self.lookup(found, action.key()?))
+            });
+            Ok(
+                if action.op() == ActionOp::Put {
+                    rt::single(
+                        action.key()?,
+                        &Content {
+                            value: action.value()?.clone(),
+                            version: rt::add(rt::needed(&before)?.version, 1)?,
+                            created: if rt::needed(&before)?.version == 0 {
+                                revision
+                            } else {
+                                rt::needed(&before)?.created
+                            },
+                            modified: revision,
+                            lease: *action.lease()?,
+                        },
+                    )
+                } else if action.op() == ActionOp::Delete
+                    || action.op() == ActionOp::Revoke || action.op() == ActionOp::Expire
+                {
+                    rt::function(&rt::domain(found), |key| Ok(self.absent()))?
+                } else {
+                    self.nothing()?
+                },
+            )
+        }
+
+        /// `Attached`, store.tla:123
+        pub fn attached(
+            &self,
+            leases: &rt::Function<i64, Lease>,
+            found: &rt::Function<rt::Str, Content>,
+            written: &rt::Function<rt::Str, Content>,
+        ) -> rt::Eval<rt::Function<i64, Lease>> {
+            let keys = rt::domain(written);
+            let concerned = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
+                Ok(
+                    rt::difference(
+                        &rt::union(
+                            &rt::map(&keys, |key| Ok(self.lookup(found, key).lease))?,
+                            &rt::map(
+                                &keys,
+                                |key| -> rt::Eval<i64> { Ok(written.at(key)?.lease) },
+                            )?,
+                        ),
+                        &rt::Set::<i64>::from([0]),
+                    ),
+                )
+            });
+            Ok(
+                if leases.is_empty() || rt::needed(&concerned)?.is_empty() {
+                    leases.clone()
+                } else {
+                    rt::merge(
+                        rt::function(
+                            rt::needed(&concerned)?,
+                            |lease| -> rt::Eval<Lease> {
+                                let mut changed_2 = leases.at(lease)?.clone();
+                                changed_2.keys = rt::union(
+                                    &rt::difference(&changed_2.keys, &keys),
+                                    &rt::filter(
+                                        &keys,
+                                        |key| Ok(written.at(key)?.lease == *lease),
+                                    )?,
+                                );
+                                Ok(changed_2)
+                            },
+                        )?,
+                        leases,
+                    )
+                },
+            )
         }
 
         /// `Leases`, store.tla:131
@@ -1104,7 +1100,7 @@ mod model {
         /// `ReadFor`, raftkv.tla:123
         pub fn read_for(
             &self,
-            machine: &Machine,
+            machine: Machine,
             index: i64,
             request: &Request,
         ) -> rt::Eval<ReplyRecord> {
@@ -1112,7 +1108,7 @@ mod model {
                 client: request.client,
                 number: request.number,
                 seen: index,
-                outcome: self.run(&machine.store, &request.command)?.outcome,
+                outcome: self.run(machine.store, &request.command)?.outcome,
             })
         }
 
@@ -3102,7 +3098,7 @@ mod model {
                             |i| -> rt::Eval<ReplyRecord> {
                                 self.constants
                                     .read_for(
-                                        &machine_read,
+                                        machine_read.clone(),
                                         self.state.applied,
                                         read.requests.at(*i)?,
                                     )

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::{ensure, Context, Result};
 pub use arguments::{Arguments, EXAMPLES};
 use hdrhistogram::Histogram;
+use parking_lot::Mutex;
 use report::Report;
 use servers::Servers;
 use tokio::task::JoinSet;
@@ -53,12 +54,12 @@ pub async fn run(arguments: &Arguments) -> Result<()> {
         };
         clients.spawn(client.work(until));
     }
-    let mut latencies = histogram()?;
     tokio::select! {
         biased;
-        all = gather(&mut clients, &mut latencies) => all?,
+        all = gather(&mut clients) => all?,
         () = show(&done, arguments.connection.json) => {}
     }
+    let latencies = done.latencies.lock();
     let report = Report::new(arguments.clients, &done, done.started.elapsed(), &latencies);
     if arguments.connection.json {
         println!("{}", serde_json::to_string(&report)?);
@@ -96,13 +97,9 @@ async fn write_keys(servers: &Servers, keys: u32, value: &Arc<str>) -> Result<()
     Ok(())
 }
 
-fn histogram() -> Result<Histogram<u64>> {
-    Histogram::new_with_max(LONGEST, 3).context("the histogram is wrong")
-}
-
-async fn gather(clients: &mut JoinSet<Result<Histogram<u64>>>, all: &mut Histogram<u64>) -> Result<()> {
+async fn gather(clients: &mut JoinSet<()>) -> Result<()> {
     while let Some(client) = clients.join_next().await {
-        all.add(client??)?;
+        client?;
     }
     Ok(())
 }
@@ -130,6 +127,7 @@ struct Done {
     /// When the last command was answered, and the longest time between two, in nanoseconds.
     last: AtomicU64,
     pause: AtomicU64,
+    latencies: Mutex<Histogram<u64>>,
 }
 
 impl Done {
@@ -141,10 +139,12 @@ impl Done {
             failures: AtomicU64::default(),
             last: AtomicU64::default(),
             pause: AtomicU64::default(),
+            latencies: Mutex::new(Histogram::new_with_max(LONGEST, 3).expect("the bounds are valid")),
         }
     }
 
-    fn answered(&self) {
+    fn answered(&self, latency: Duration) {
+        self.latencies.lock().saturating_record(latency.as_nanos() as u64);
         self.commands.fetch_add(1, Ordering::Relaxed);
         let now = self.started.elapsed().as_nanos() as u64;
         let before = self.last.fetch_max(now, Ordering::Relaxed);
@@ -169,21 +169,18 @@ struct Client {
 }
 
 impl Client {
-    async fn work(mut self, until: Instant) -> Result<Histogram<u64>> {
-        let mut latencies = histogram()?;
+    async fn work(mut self, until: Instant) {
         let mut started = Instant::now();
         while started < until && self.done.commands.load(Ordering::Relaxed) < self.done.enough {
             let done = self.act().await;
             let ended = Instant::now();
             if done.is_ok() {
-                self.done.answered();
-                latencies.saturating_record((ended - started).as_nanos() as u64);
+                self.done.answered(ended - started);
             } else {
                 self.done.failures.fetch_add(1, Ordering::Relaxed);
             }
             started = ended;
         }
-        Ok(latencies)
     }
 
     async fn act(&mut self) -> Result<()> {

@@ -109,6 +109,7 @@ pub struct Handle {
     pub change: InputSender<Wish>,
     leader: Shared<i64>,
     term: Durable<i64>,
+    vote: Durable<i64>,
     log: DurableLog<Entry>,
     snapshot: Durable<Snapshot>,
     machine: Shared<Machine>,
@@ -125,6 +126,12 @@ impl Handle {
     #[must_use]
     pub fn term(&self) -> i64 {
         self.term.load()
+    }
+
+    /// Whom it has voted for in this term.
+    #[must_use]
+    pub fn vote(&self) -> Option<i64> {
+        Some(self.vote.load()).filter(|vote| *vote != NOBODY)
     }
 
     /// What it has carried out.
@@ -193,6 +200,7 @@ impl Cluster {
         let (leader, term) = (Shared::new(NOBODY), Durable::new(&wal, "term", 0)?);
         let (log, snapshot) =
             (DurableLog::new(&wal, "log")?, Durable::new(&wal, "snapshot", constants.no_snapshot()?)?);
+        let vote = Durable::new(&wal, "vote", NOBODY)?;
         let machine = Shared::new(constants.new_machine()?);
         let (requests, wanted) = input(MAX_REQUESTS);
         let (answer, answers) = output(MAX_ANSWERS);
@@ -213,7 +221,7 @@ impl Cluster {
             crash: input(1).1,
             leader: leader.clone(),
             term: term.clone(),
-            vote: Durable::new(&wal, "vote", NOBODY)?,
+            vote: vote.clone(),
             log: log.clone(),
             snapshot: snapshot.clone(),
             machine: machine.clone(),
@@ -224,7 +232,7 @@ impl Cluster {
         }
         node.stop_with(&wal);
         node.spawn(model::Server::new(id, &constants, parameters)?);
-        let handle = Handle { id, transfer, change, leader, term, log, snapshot, machine };
+        let handle = Handle { id, transfer, change, leader, term, vote, log, snapshot, machine };
         let welcome = Welcome { server: id, servers: self.clients() };
         let client = Client::new(self.clients(), self.secret.clone(), etcd::LIMIT);
         let (client, sessions) = client.beside(id, requests.output());

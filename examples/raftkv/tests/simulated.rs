@@ -32,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(3600);
 /// Elections take a tenth of a second, and a run is to have many of them.
 fn faults() -> Faults {
     let random = Faults { power_losses: 10.0, kills: 10.0, pauses: 20.0, partitions: 10.0, ..Faults::default() };
-    Faults { during: Duration::from_secs(30), slow_disks: 10.0, ambushes: 15.0, ..random }
+    Faults { during: Duration::from_secs(30), splits: 6.0, slow_disks: 10.0, ambushes: 15.0, ..random }
 }
 
 /// Each seed has its own settings: some mistakes need an even number of servers, or entries that travel one by one.
@@ -109,7 +109,7 @@ fn who_has_a_lease_leads_whatever_the_seed() {
 }
 
 fn check(lease_reads: bool, faults: &Faults) {
-    let checked = simulation::check(4, |mut simulation| {
+    let checked = simulation::check(3, |mut simulation| {
         let (cluster, observer) = (cluster(simulation.seed(), lease_reads), Arc::new(Mutex::new(Observer::default())));
         for id in cluster.servers.keys().copied() {
             let (cluster, observer) = (cluster.clone(), observer.clone());
@@ -117,7 +117,9 @@ fn check(lease_reads: bool, faults: &Faults) {
         }
         let elections = observer.clone();
         simulation.invariant("ElectionSafety", move || elections.lock().election_safety());
-        let (logs, count, mut last) = (observer.clone(), cluster.servers.len(), None);
+        let (votes, count) = (observer.clone(), cluster.servers.len());
+        simulation.invariant("VotesStand", move || votes.lock().votes_stand(count));
+        let (logs, mut last) = (observer.clone(), None);
         simulation.invariant("NothingCanBeUndone", move || {
             // Once for each tick of the clock is enough, and much cheaper than for each task.
             let now = tokio::time::Instant::now();

@@ -1,4 +1,4 @@
-//! The invariants of the model, over running servers.
+//! What keeps Raft safe, as invariants over running servers.
 //!
 //! A dead server counts with the state that it died in until it is back: to the others it might just as well be slow.
 //! A put is known by its value, which no other put has.
@@ -64,6 +64,16 @@ impl Observer {
             if leader != server.id {
                 return Err(format!("{leader} and {} lead term {}", server.id, server.term()));
             }
+        }
+        Ok(())
+    }
+
+    /// Nobody else could win the latest term that has had a leader: too few servers are still free to vote in it.
+    pub fn votes_stand(&self, server_count: usize) -> Result<(), String> {
+        let Some((&term, &leader)) = self.leaders.last_key_value() else { return Ok(()) };
+        let is_free = |voter: &&Handle| voter.term() < term || voter.term() == term && voter.vote() != Some(leader);
+        if 2 * self.servers.values().filter(is_free).count() > server_count {
+            return Err(format!("{leader} has won term {term}, and a quorum could vote for another server in it"));
         }
         Ok(())
     }
