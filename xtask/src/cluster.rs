@@ -20,6 +20,10 @@ const START: Duration = Duration::from_secs(30);
 /// The leader is killed after this time, in the middle of a measurement that takes this many seconds.
 const BEFORE_DEATH: Duration = Duration::from_secs(2);
 const AROUND_DEATH: u32 = 8;
+/// Where `utime` and `cutime` are in `/proc/PID/stat`, and their unit in microseconds.
+const OWN_TIME: usize = 13;
+const CHILDRENS_TIME: usize = 15;
+const TICK: f64 = 10_000.0;
 
 /// What is measured: servers, and the protocol that clients speak with them.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,6 +47,7 @@ pub struct Cluster {
 /// What `raftkv bench --json` says, as far as it is used.
 #[derive(Deserialize)]
 pub struct Report {
+    pub commands: f64,
     pub commands_per_second: f64,
     /// In microseconds.
     pub p99: f64,
@@ -122,6 +127,12 @@ impl Cluster {
         report(&self.client(mix, clients, more).output()?)
     }
 
+    /// The processor time that the servers have used so far, and the clients that have ended, in microseconds.
+    pub fn processor_time(&self) -> Result<(f64, f64)> {
+        let servers = self.servers.iter().map(|server| processor_time(&server.id().to_string(), OWN_TIME));
+        Ok((servers.sum::<Result<f64>>()?, processor_time("self", CHILDRENS_TIME)?))
+    }
+
     /// The memory that a server has, on average, in MiB.
     pub fn memory(&self) -> Result<f64> {
         let mut all = 0.0;
@@ -161,6 +172,12 @@ impl Cluster {
         let servers: Vec<Value> = serde_json::from_slice(&output.stdout).context("cannot read who leads")?;
         servers.iter().position(leads).context("nobody leads")
     }
+}
+
+/// The time in user mode and in the kernel, which are two fields of a process's `stat`, in microseconds.
+fn processor_time(process: &str, field: usize) -> Result<f64> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).context("this needs Linux")?;
+    stat.split(' ').skip(field).take(2).map(|ticks| Ok(ticks.parse::<f64>()? * TICK)).sum()
 }
 
 fn program() -> PathBuf {

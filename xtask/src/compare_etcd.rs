@@ -1,12 +1,16 @@
 //! raftkv beside etcd: the same load on three servers of each, in turn, on the same disk.
 //!
 //! Both flush before they answer, as they do by default. `raftkv bench` measures both over the API of etcd, and raftkv over its
-//! own protocol, too; all of it goes into one table.
+//! own protocol, too; all of it goes into one table, with what bounds it: processor time, and for a lone client the
+//! bare messages and flushes.
+
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
 
 use crate::cluster::{Cluster, System};
+use crate::floor;
 use crate::repository::{cargo, run};
 
 /// In the order of the table.
@@ -54,6 +58,11 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
         let beside = |figure: &Figure| format!("{:.1} | {:.2}", figure.value, figure.value / etcd.value);
         println!("| {} | {:.1} | {} | {} |", etcd.row, etcd.value, beside(as_etcd), beside(own));
     }
+    let time = Duration::from_secs(arguments.seconds.into());
+    let (puts, gets) = (floor::measure(true, time)?, floor::measure(false, time)?);
+    println!(
+        "\nWith nothing but the messages and flushes, a lone client makes {puts:.0} puts or {gets:.0} gets a second."
+    );
     Ok(())
 }
 
@@ -63,10 +72,17 @@ fn measure(system: System, arguments: &Arguments) -> Result<Vec<Figure>> {
     let mut note = |row: String, value: f64| figures.push(Figure { row, value });
     for mix in ["put", "get"] {
         for clients in CLIENTS {
+            let before = cluster.processor_time()?;
             let report = cluster.bench(mix, clients, &format!("--duration {}", arguments.seconds))?;
             let clients = if clients == 1 { "1 client".to_owned() } else { format!("{clients} clients") };
             note(format!("{mix}, {clients}: a second"), report.commands_per_second);
             note(format!("{mix}, {clients}: p99 in ms"), report.p99 / 1e3);
+            // The time of gets would include the puts that make their keys.
+            if mix == "put" {
+                let (servers, load) = cluster.processor_time()?;
+                note(format!("{mix}, {clients}: CPU of all servers in µs"), (servers - before.0) / report.commands);
+                note(format!("{mix}, {clients}: CPU of the client in µs"), (load - before.1) / report.commands);
+            }
         }
     }
     if arguments.puts > 0 {

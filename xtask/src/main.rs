@@ -7,6 +7,7 @@ mod compare_etcd;
 mod compare_routes;
 mod compare_tlc;
 mod examples;
+mod floor;
 mod fuzz;
 mod mutants;
 mod pictures;

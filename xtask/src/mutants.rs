@@ -19,8 +19,9 @@ const LIST: &str = "xtask/mutants.toml";
 const SOURCES: &str = "target/mutants/sources";
 const TARGET: &str = "target/mutants/target";
 
-/// Ends tests that a mutant makes run forever, whatever they have started.
-const RUNNER: &str = "target.'cfg(unix)'.runner=['timeout', '--signal=KILL', '60']";
+/// How many seconds a test may take, because a mutant may make it run forever; and how many more for each seed.
+const LIMIT: u32 = 60;
+const LIMIT_PER_SEED: u32 = 10;
 
 #[derive(clap::Args)]
 pub struct Mutants {
@@ -47,6 +48,8 @@ struct Mutant {
     becomes: String,
     /// The test that must notice: what `cargo test` is given.
     found_by: String,
+    /// How many seeds a simulation gets to notice, if it needs more than usual.
+    seeds: Option<u32>,
     /// Why no test can.
     survives: Option<String>,
 }
@@ -90,7 +93,7 @@ fn check(mutants: &[Mutant]) -> Result<()> {
     mutants.iter().try_for_each(|mutant| mutant.mutated().map(drop))?;
     for test in mutants.iter().map(|mutant| &mutant.found_by).collect::<BTreeSet<_>>() {
         println!("without a mutant: cargo test {test}");
-        let output = said(&mut cargo_test(test))?;
+        let output = said(&mut cargo_test(test, None))?;
         ensure!(output.is_good && output.text.contains(" ... ok"), "it does not pass:\n{}", output.text);
     }
     Ok(())
@@ -117,12 +120,12 @@ impl Mutant {
     }
 
     fn tested(&self) -> Result<Fate> {
-        let built = said(cargo_test(&self.found_by).arg("--no-run"))?;
+        let built = said(cargo_test(&self.found_by, None).arg("--no-run"))?;
         if !built.is_good {
             eprintln!("{}", built.text);
             return Ok(Fate::DoesNotCompile);
         }
-        let tested = said(&mut cargo_test(&self.found_by))?;
+        let tested = said(&mut cargo_test(&self.found_by, self.seeds))?;
         if tested.is_good {
             return Ok(Fate::Survived(self.survives.clone()));
         }
@@ -130,7 +133,14 @@ impl Mutant {
         let failed: Vec<_> = failed.filter_map(|name| name.rsplit("::").next()).collect();
         // It did not come to the end of a test.
         let ended = || format!("`{}`, which hangs or dies", self.found_by);
-        Ok(Fate::Found(if failed.is_empty() { ended() } else { failed.join(", ") }))
+        let by = if failed.is_empty() { ended() } else { failed.join(", ") };
+        let seed = tested.text.lines().find(|line| line.starts_with("seed ") && line.contains(" fails after "));
+        Ok(match seed {
+            Some(seed) => Fate::Found(format!("{by}: {seed}")),
+            // A simulation that has run out of time has found nothing.
+            None if self.seeds.is_some() && failed.is_empty() => Fate::Survived(self.survives.clone()),
+            None => Fate::Found(by),
+        })
     }
 }
 
@@ -158,9 +168,14 @@ fn table(mutants: &[Mutant], fates: &[Fate]) -> String {
 }
 
 /// Runs tests of the copy.
-fn cargo_test(arguments: &str) -> Command {
+fn cargo_test(arguments: &str, seeds: Option<u32>) -> Command {
+    let limit = LIMIT + LIMIT_PER_SEED * seeds.unwrap_or(0);
     let mut test = cargo("test --locked --config");
-    test.arg(RUNNER).args(arguments.split_whitespace());
+    test.arg(format!("target.'cfg(unix)'.runner=['timeout', '--signal=KILL', '{limit}']"));
+    test.args(arguments.split_whitespace());
+    if let Some(seeds) = seeds {
+        test.env("SIMULATIONS", seeds.to_string()).env("SHRINKING", "0");
+    }
     test.current_dir(root().join(SOURCES)).env("CARGO_TARGET_DIR", root().join(TARGET));
     test
 }

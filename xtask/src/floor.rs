@@ -1,0 +1,76 @@
+//! What this machine allows a lone client at best: the messages and flushes of a replicated command, and nothing else.
+//!
+//! Threads with blocking sockets stand for a client, a leader and two followers. The leader sends before it flushes, and
+//! answers when it has heard from one follower.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, Write};
+use std::net::{TcpListener, TcpStream};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::repository::root;
+
+const COMMAND: [u8; 128] = [1; 128];
+/// The length of a log, which is written ahead so that no flush changes it.
+const LOG: usize = 1 << 24;
+const PAGE: usize = 1 << 12;
+
+/// Commands per second, with a flush on each server or without.
+pub fn measure(flushes: bool, time: Duration) -> io::Result<f64> {
+    let log = || flushes.then(log).transpose();
+    thread::scope(|scope| {
+        let mut followers = Vec::new();
+        for _ in 0..2 {
+            let ((near, far), log) = (connection()?, log()?);
+            scope.spawn(|| serve(far, Vec::new(), log));
+            followers.push(near);
+        }
+        let ((mut leader, client), log) = (connection()?, log()?);
+        scope.spawn(|| serve(client, followers, log));
+        let (started, mut count, mut command) = (Instant::now(), 0.0, COMMAND);
+        while started.elapsed() < time {
+            leader.write_all(&command)?;
+            leader.read_exact(&mut command)?;
+            count += 1.0;
+        }
+        Ok(count / started.elapsed().as_secs_f64())
+    })
+}
+
+/// Passes commands on, flushes and answers them, until a connection is closed.
+fn serve(mut asker: TcpStream, mut followers: Vec<TcpStream>, mut log: Option<File>) -> io::Result<()> {
+    let mut command = COMMAND;
+    loop {
+        asker.read_exact(&mut command)?;
+        followers.iter_mut().try_for_each(|follower| follower.write_all(&command))?;
+        if let Some(log) = &mut log {
+            log.write_all(&command)?;
+            log.sync_data()?;
+        }
+        followers.iter_mut().take(1).try_for_each(|follower| follower.read_exact(&mut command))?;
+        asker.write_all(&command)?;
+        followers.iter_mut().skip(1).try_for_each(|follower| follower.read_exact(&mut command))?;
+    }
+}
+
+fn connection() -> io::Result<(TcpStream, TcpStream)> {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let (near, (far, _)) = (TcpStream::connect(listener.local_addr()?)?, listener.accept()?);
+    near.set_nodelay(true)?;
+    far.set_nodelay(true)?;
+    Ok((near, far))
+}
+
+/// A file without a name, on the disk that the servers use.
+fn log() -> io::Result<File> {
+    let path = root().join("target/floor.log");
+    let mut log = File::create(&path)?;
+    fs::remove_file(path)?;
+    for _ in 0..LOG / PAGE {
+        log.write_all(&[0; PAGE])?;
+    }
+    log.sync_all()?;
+    log.rewind()?;
+    Ok(log)
+}
