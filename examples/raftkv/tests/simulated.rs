@@ -6,6 +6,7 @@ mod history;
 mod invariants;
 
 use std::collections::BTreeMap;
+use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,6 +29,8 @@ const COMMANDS: usize = 30;
 const KEYS: u64 = 3;
 /// Commands may take as long as anything goes wrong.
 const PATIENCE: Duration = Duration::from_secs(3600);
+/// How long the lone writer goes on.
+const WRITING: Duration = Duration::from_secs(10);
 
 /// Elections take a tenth of a second, and a run is to have many of them.
 fn faults() -> Faults {
@@ -88,6 +91,16 @@ async fn client(world: World, id: u64, cluster: &Cluster, observer: &Mutex<Obser
     }
 }
 
+/// Writes without a pause for as long as faults last, so that each of them finds a put that has just been answered.
+async fn writer(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>) -> Result<()> {
+    let client = Client::new(cluster.clients(), None, PATIENCE);
+    for value in (0..).map(|number: u64| number.to_string()).take_while(|_| world.elapsed() < WRITING) {
+        client.put("key", &value).await?;
+        observer.lock().told = [value.into()].into();
+    }
+    Ok(())
+}
+
 /// Everything that the clients do; whether it has an order.
 async fn clients(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>) -> Result<()> {
     let seen = Mutex::new(Vec::new());
@@ -99,19 +112,33 @@ async fn clients(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observ
 
 #[test]
 fn the_store_is_what_its_model_says_whatever_the_seed() {
-    check(false, &faults());
+    check(3, false, &faults(), |count| count, clients);
 }
 
 /// One clock may run a tenth faster than another, but none jumps.
 #[test]
 fn who_has_a_lease_leads_whatever_the_seed() {
-    check(true, &Faults { clock_jumps: 0.0, drift: 45_000, ..faults() });
+    check(3, true, &Faults { clock_jumps: 0.0, drift: 45_000, ..faults() }, |count| count, clients);
 }
 
-fn check(lease_reads: bool, faults: &Faults) {
-    let checked = simulation::check(3, |mut simulation| {
+/// Only a bare quorum runs, so there is no spare copy to make up for one that a server loses.
+#[test]
+fn a_bare_quorum_loses_nothing_whatever_the_seed() {
+    let faults = Faults { during: WRITING, power_losses: 40.0, slow_disks: 30.0, ambushes: 3.0, ..Faults::none() };
+    check(1, false, &faults, |count| count / 2 + 1, writer);
+}
+
+/// `running` says how many of a cluster's servers are ever started.
+fn check<F: Future<Output = Result<()>>>(
+    seeds: u64,
+    lease_reads: bool,
+    faults: &Faults,
+    running: fn(usize) -> usize,
+    scene: fn(World, Arc<Cluster>, Arc<Mutex<Observer>>) -> F,
+) {
+    let checked = simulation::check(seeds, |mut simulation| {
         let (cluster, observer) = (cluster(simulation.seed(), lease_reads), Arc::new(Mutex::new(Observer::default())));
-        for id in cluster.servers.keys().copied() {
+        for id in cluster.servers.keys().copied().take(running(cluster.servers.len())) {
             let (cluster, observer) = (cluster.clone(), observer.clone());
             simulation.node(format!("server {id}"), move || server(cluster.clone(), id, observer.clone()));
         }
@@ -129,7 +156,7 @@ fn check(lease_reads: bool, faults: &Faults) {
             logs.lock().nothing_can_be_undone(count)
         });
         simulation.faults(faults.varied(simulation.seed()));
-        simulation.run(|world| clients(world, cluster, observer))
+        simulation.run(|world| scene(world, cluster, observer))
     });
     println!("{checked}");
 }

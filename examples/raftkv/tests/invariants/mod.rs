@@ -92,7 +92,9 @@ impl Observer {
             *made = content.modified.min(*made);
             settled.insert(content.value.clone());
         }
-        let votes = |candidate: &Replica| replicas.iter().filter(|voter| voter.end() <= candidate.end()).count();
+        // A server that has never started has an empty log, and would vote for anyone.
+        let votes =
+            |candidate: &Replica| server_count - replicas.iter().filter(|voter| voter.end() > candidate.end()).count();
         for candidate in replicas.iter().filter(|candidate| 2 * votes(candidate) > server_count) {
             let lacks = |value: &&Str| self.revisions.get(*value).is_some_and(|made| !candidate.has(value, *made));
             if let Some(value) = settled.iter().find(lacks) {
