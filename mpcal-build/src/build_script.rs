@@ -304,7 +304,7 @@ impl Config {
 /// Where the separate TLA+ module of a model goes. A handwritten file in that place, such as the model, is an error.
 pub(crate) fn separate_path(model: &Path, module: &str) -> Result<PathBuf, Error> {
     let path = model.with_file_name(format!("{module}.tla"));
-    if fs::read_to_string(&path).is_ok_and(|old| !old.contains(Compilation::GENERATED)) {
+    if path.exists() && !fs::read_to_string(&path).is_ok_and(|old| old.contains(Compilation::GENERATED)) {
         return Err(Error::file(&path, &io::Error::other("it was not generated; choose another name for the module")));
     }
     Ok(path)

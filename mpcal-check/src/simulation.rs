@@ -54,6 +54,8 @@ pub struct Simulation {
     /// What happened before the start: nothing.
     trace: Trace,
     faults: Faults,
+    /// What goes wrong whatever the seed.
+    certain: Plan,
     nodes: Vec<(String, Start)>,
     invariants: Vec<(String, Invariant)>,
     patience: Duration,
@@ -102,6 +104,7 @@ impl Simulation {
             only: None,
             trace: Trace::default(),
             faults: Faults::default(),
+            certain: Plan::default(),
             nodes: Vec::new(),
             invariants: Vec::new(),
             patience: Duration::from_secs(60),
@@ -137,6 +140,11 @@ impl Simulation {
         self.faults = faults;
     }
 
+    /// Something that goes wrong at this time after the start, whatever the seed.
+    pub fn fault(&mut self, at: Duration, fault: Fault) {
+        self.certain.0.push((at, fault));
+    }
+
     /// Something that holds whenever a task of a node goes on; otherwise it says what is wrong. It must not wait.
     pub fn invariant(&mut self, name: impl Into<String>, holds: impl FnMut() -> Result<(), String> + Send + 'static) {
         self.invariants.push((name.into(), Box::new(holds)));
@@ -161,10 +169,12 @@ impl Simulation {
     }
 
     async fn play<T, E: Display, F: Future<Output = Result<T, E>>>(self, scene: impl FnOnce(World) -> F) -> Run<T> {
-        let Self { seed, only, trace, faults, nodes, invariants, patience } = self;
+        let Self { seed, only, trace, faults, certain, nodes, invariants, patience } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
         let mut plan = Plan::random(&mut seeds.fork(), &faults, &names);
+        plan.0.extend(certain.0);
+        plan.0.sort_by_key(|(at, _)| *at);
         if let Some(places) = only {
             plan = plan.only(&places);
         }

@@ -88,6 +88,9 @@ fn difference(dump: &Path, found: &Value, expected: &States) -> Option<String> {
     let own = States::parse(&fs::read_to_string(dump).unwrap_or_default());
     let mut names = expected.names();
     names.remove("stack");
+    // Outside of its procedure we do not know a variable whose initial value mentions another one.
+    let count = |name: &String| own.0.iter().filter(|state| state.contains_key(name)).count();
+    names.retain(|name| [0, own.0.len()].contains(&count(name)));
     let counts = || format!("{} states, where TLC has {}", found["distinct"], expected.0.len());
     own.only(&names).difference(&expected.only(&names)).or_else(|| (found["distinct"] != expected.0.len()).then(counts))
 }

@@ -80,6 +80,9 @@ pub(super) fn put(text: &NewText<'_>, mode: Mode, format: MessageFormat) -> Resu
             print(&diff.unified_diff().header(&name, &format!("{name} ({})", text.what)).to_string(), format)?;
             Err(Exit::Fault)
         }
+        Mode::Replace if fs::read_to_string(text.path).is_ok_and(|now| now != text.old) => {
+            Err(report::refuse(format, Some(text.path), "it was saved in the meantime, so it was left as it is", None))
+        }
         Mode::Replace => write(text.path, text.new, format),
     }
 }

@@ -1,7 +1,7 @@
 //! Which names TLA+ output binds by `\E name \in {value}` instead of `LET`.
 //!
 //! In an action, TLC evaluates a `LET` again at every use. A singleton set is evaluated once, but even if the name is never
-//! used, and `with (h = Head(q))` must not fail on a path that ignores `h`. So a name is strict only if every path
+//! used, and `with (h = Head(q))` must not fail on a path that ignores `h`. So such a name is strict only if every path
 //! evaluates it before anything can block.
 
 use super::lower::Language;

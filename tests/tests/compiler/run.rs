@@ -63,7 +63,8 @@ fn assert_same_states(name: &str, code: Code) {
             States::parse(&std::fs::read_to_string(dump).expect("it was written"))
         });
     // Of some procedures the code shows less.
-    assert_eq!(found.difference(&expected.only(&found.names())), None);
+    let shown = found.0.iter().flat_map(|state| state.keys().cloned()).collect();
+    assert_eq!(found.difference(&expected.only(&shown)), None);
 }
 
 include!(concat!(env!("OUT_DIR"), "/models.rs"));

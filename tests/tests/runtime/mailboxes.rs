@@ -200,7 +200,12 @@ impl Authority {
 async fn only_certified_nodes_talk() {
     let (ours, theirs) = (Authority::new(), Authority::new());
     let receiver = receiver(&ours.node(&ours, "cluster")).await;
-    let strangers = [theirs.node(&ours, "cluster"), theirs.node(&theirs, "cluster"), MailboxConfig::default()];
+    let strangers = [
+        theirs.node(&ours, "cluster"),
+        theirs.node(&theirs, "cluster"),
+        ours.node(&ours, "elsewhere"),
+        MailboxConfig::default(),
+    ];
     let strangers: Vec<_> = strangers.iter().map(|c| sender(receiver.address, 100, 103, c)).collect();
     receiver.expect_nothing().await;
     let (_links, _node) = sender(receiver.address, 1, 500, &ours.node(&ours, "cluster"));

@@ -85,6 +85,9 @@ fn copy_files(source: &Path, target: &Path) -> Result<(), Refusal> {
 /// The manifest of an example as it is outside of the repository.
 fn manifest(text: &str, name: &str, checkout: &Path) -> String {
     let line = |line: &str| {
+        if let Some((krate, rest)) = line.split_once(" = { workspace = true") {
+            return Some(format!("{krate} = {{ path = {:?}{rest}", checkout.join(krate).display().to_string()));
+        }
         let Some(key) = line.strip_suffix(".workspace = true") else {
             let is_left_out = matches!(line, "[lints]" | "workspace = true");
             let own =

@@ -4,9 +4,10 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustls::client::verify_server_name;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::server::WebPkiClientVerifier;
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
@@ -87,6 +88,11 @@ impl Tls {
     }
 
     pub(super) async fn accept(&self, stream: Stream) -> io::Result<TlsStream<Stream>> {
-        Ok(self.acceptor.accept(stream).await?.into())
+        let stream = self.acceptor.accept(stream).await?;
+        // The authority may have signed certificates of other services, too.
+        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let certificate = certificate.ok_or_else(|| invalid("the peer has no certificate"))?;
+        verify_server_name(&ParsedCertificate::try_from(certificate).map_err(invalid)?, &self.name).map_err(invalid)?;
+        Ok(stream.into())
     }
 }
