@@ -1,4 +1,4 @@
-//! What this machine allows a lone client at best: the messages and flushes of a replicated command, and nothing else.
+//! What this machine takes for the messages and flushes of one replicated command after another, and nothing else.
 //!
 //! Threads with blocking sockets stand for a client, a leader and two followers. The leader sends before it flushes, and
 //! answers when it has heard from one follower.
