@@ -40,10 +40,10 @@ fn no_addition_is_lost_in_a_partition() {
         }
         simulation.faults(Faults::none());
         simulation.fault(Duration::from_millis(50), Fault::Partition(vec!["n1".to_owned()], Duration::from_secs(10)));
-        simulation.run(|world| async move {
-            world.wait(Duration::from_secs(10)).await;
+        simulation.run(|_| async move {
+            tokio::time::sleep(Duration::from_secs(10)).await;
             let during = highest.load(Ordering::Relaxed);
-            world.wait(Duration::from_secs(30)).await;
+            tokio::time::sleep(Duration::from_secs(30)).await;
             match (during, highest.load(Ordering::Relaxed)) {
                 (..150, 150) => Ok(()),
                 (during, after) => Err(format!("counted to {during} during the partition, and to {after} after it")),

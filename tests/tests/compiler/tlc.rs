@@ -411,6 +411,10 @@ fn is_refuted(directory: &Path, file: &str, said: &str) {
     let (own, theirs) = (found["behaviour"].as_array().map_or(0, Vec::len), said.matches("\nState ").count());
     let by_tlc = said.split("Finished in ").nth(1).and_then(|rest| rest.split(" at ").next()).unwrap_or_default();
     println!("{file}: {}, {own} states, {} s; TLC {theirs} states, {by_tlc}", found["error"], found["seconds"]);
-    // No cycle is promised to be the shortest.
-    assert!(own > 0 && (own <= theirs || said.contains("Temporal propert")), "{file}: {}", mpcal_tests::text(&output));
+    // No cycle is promised to be the shortest, and for the assertion in `consensus` TLC prints no behaviour.
+    assert!(
+        own > 0 && (own <= theirs || theirs == 0 || said.contains("Temporal propert")),
+        "{file}: {}",
+        mpcal_tests::text(&output)
+    );
 }
