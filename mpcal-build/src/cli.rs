@@ -152,6 +152,8 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     };
     let mut config = Config::new();
     config.no_multiple_writes(cli.no_multiple_writes);
+    config.may_extend =
+        matches!(cli.command, Command::Verify(_) | Command::Walk(_) | Command::Tlc(_) | Command::ExplainTrace(_));
     if let Some(path) = cli.config {
         config.configuration(path);
     }

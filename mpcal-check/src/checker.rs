@@ -64,19 +64,19 @@ impl<M: Model> Checker<M> {
     /// when every state is known and nothing else is wrong; all states and steps are kept in memory for that.
     #[must_use]
     pub fn eventually(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
-        self.property(name, [Box::new(p)], |[p]| Formula::Eventually(p))
+        self.property(name, [Box::new(p)], |[p]| p.eventually())
     }
 
     /// Something that holds again and again: `[]<>P`. Of behaviours, see [`eventually`](Self::eventually).
     #[must_use]
     pub fn always_eventually(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
-        self.property(name, [Box::new(p)], |[p]| Formula::AlwaysEventually(p))
+        self.property(name, [Box::new(p)], |[p]| p.eventually().always())
     }
 
     /// Something that holds from some time on: `<>[]P`. Of behaviours, see [`eventually`](Self::eventually).
     #[must_use]
     pub fn eventually_always(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
-        self.property(name, [Box::new(p)], |[p]| Formula::EventuallyAlways(p))
+        self.property(name, [Box::new(p)], |[p]| p.always().eventually())
     }
 
     /// Whenever `p` holds, `q` does then or later: `P ~> Q`. Of behaviours, see [`eventually`](Self::eventually).
@@ -87,19 +87,19 @@ impl<M: Model> Checker<M> {
         p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
         q: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.property(name, [Box::new(p), Box::new(q)], |[p, q]| Formula::LeadsTo(p, q))
+        self.property(name, [Box::new(p), Box::new(q)], |[p, q]| p.leads_to(q))
     }
 
     fn property<const N: usize>(
         mut self,
         name: &str,
         predicates: [Test<M>; N],
-        formula: impl Fn([usize; N]) -> Formula,
+        formula: impl Fn([Formula; N]) -> Formula,
     ) -> Self {
         let (name, numbers) = (Arc::<str>::from(name), std::array::from_fn(|n| self.predicates.len() + n));
         let own = name.clone();
         self.predicates.extend(predicates.map(|p| -> Predicate<_> { (own.clone(), Box::new(move |v| Ok(p(v)))) }));
-        self.properties.push(Property { name, formula: formula(numbers) });
+        self.properties.push(Property { name, formula: formula(numbers.map(Formula::Holds)) });
         self
     }
 

@@ -16,7 +16,7 @@ mod sections;
 
 use std::sync::Arc;
 
-use mpcal_compiler::interpret::{self, Asked, Fault, Predicate, Process, Program, Ran, Role, Seen};
+use mpcal_compiler::interpret::{self, Asked, Claim, Fault, Predicate, Process, Program, Ran, Role, Seen, Temporal};
 use mpcal_compiler::{Compilation, Sources, Span};
 use mpcal_values::{EvalError, Value};
 
@@ -171,16 +171,17 @@ impl Interpreted {
         }
         let mut properties = Vec::new();
         for asked in questions {
-            match (asked.role, &asked.formula) {
-                (Role::View, interpret::Formula::Always(view)) => shared.identity.view = Some(view.clone()),
-                (Role::Alias, interpret::Formula::Always(alias)) => shared.alias = Some(alias.clone()),
-                (Role::Symmetry, interpret::Formula::Always(set)) => {
+            match (asked.role, &asked.claim) {
+                (Role::View, Claim::Always(view)) => shared.identity.view = Some(view.clone()),
+                (Role::Alias, Claim::Always(alias)) => shared.alias = Some(alias.clone()),
+                (Role::Symmetry, Claim::Always(set)) => {
                     let permuted = shared.identity.permute(&shared.program, set, &shared.first);
                     permuted.map_err(|why| format!("error: {why}"))?;
                 }
                 _ => properties.extend(shared.ask(asked)),
             }
         }
+        properties.iter().try_for_each(Property::check_size).map_err(|why| format!("error: {why}"))?;
         if let Some(property) = properties.first() {
             let cut = "what is fair to a behaviour cannot be told where a constraint cuts it off";
             let reasons = [
@@ -231,40 +232,33 @@ impl Interpreted {
 
 impl Shared {
     /// Takes in a question; a property of behaviours is given back.
-    fn ask(&mut self, asked: Asked) -> Option<Property> {
-        let Asked { name, role, formula } = asked;
+    fn ask(&mut self, Asked { name, role, claim }: Asked) -> Option<Property> {
         let name: Arc<str> = (&*name).into();
-        let mut test = |what| {
-            self.tests.push(Test { name: name.clone(), what });
-            self.tests.len() - 1
+        let (tests, what) = match claim {
+            Claim::Always(p) if role == Role::Constraint => (&mut self.constraints, What::State(p)),
+            Claim::Always(p) => (&mut self.invariants, What::State(p)),
+            Claim::Initially(p) => (&mut self.initially, What::State(p)),
+            Claim::Steps(a, v) if role == Role::ActionConstraint => (&mut self.action_constraints, What::Step(a, v)),
+            Claim::Steps(a, v) => (&mut self.steps, What::Step(a, v)),
+            Claim::Temporal(formula) => return Some(Property { formula: self.formula(&name, formula), name }),
         };
-        let mut predicate = |p| {
-            let at = test(What::State(p));
-            self.predicates.push(at);
-            self.predicates.len() - 1
-        };
-        let formula = match formula {
-            interpret::Formula::Always(p) => {
-                let at = test(What::State(p));
-                if role == Role::Constraint { &mut self.constraints } else { &mut self.invariants }.push(at);
-                return None;
+        tests.push(self.tests.len());
+        self.tests.push(Test { name, what });
+        None
+    }
+
+    /// Numbers the predicates of a formula.
+    fn formula(&mut self, name: &Arc<str>, formula: Temporal) -> Formula {
+        match formula {
+            Temporal::Holds(p) => {
+                self.predicates.push(self.tests.len());
+                self.tests.push(Test { name: name.clone(), what: What::State(p) });
+                Formula::Holds(self.predicates.len() - 1)
             }
-            interpret::Formula::Initially(p) => {
-                let at = test(What::State(p));
-                self.initially.push(at);
-                return None;
-            }
-            interpret::Formula::Steps(a, v) => {
-                let at = test(What::Step(a, v));
-                if role == Role::ActionConstraint { &mut self.action_constraints } else { &mut self.steps }.push(at);
-                return None;
-            }
-            interpret::Formula::Eventually(p) => Formula::Eventually(predicate(p)),
-            interpret::Formula::AlwaysEventually(p) => Formula::AlwaysEventually(predicate(p)),
-            interpret::Formula::EventuallyAlways(p) => Formula::EventuallyAlways(predicate(p)),
-            interpret::Formula::LeadsTo(p, q) => Formula::LeadsTo(predicate(p), predicate(q)),
-        };
-        Some(Property { name, formula })
+            Temporal::Not(inner) => !self.formula(name, *inner),
+            Temporal::All(parts) => Formula::All(parts.into_iter().map(|part| self.formula(name, part)).collect()),
+            Temporal::Always(inner) => self.formula(name, *inner).always(),
+        }
     }
 
     /// The component that says whether a state is beyond what is explored, if there is one.

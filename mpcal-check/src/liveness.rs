@@ -6,13 +6,17 @@
 
 mod components;
 mod cycle;
+mod tableau;
 
-use std::collections::VecDeque;
+use std::ops::Not;
 use std::sync::Arc;
 
+use mpcal_values::EvalError;
+
 use self::components::Components;
-use crate::graph::{Edge, Graph};
-use crate::system::{Action, Failure, System, Worker};
+use self::tableau::{Tableau, MAX_OPERATORS};
+use crate::graph::Graph;
+use crate::system::{Action, Failure, System};
 
 /// Something that must hold of every behaviour. A conjunction is several with one name.
 #[derive(Clone, Debug)]
@@ -23,17 +27,73 @@ pub struct Property {
     pub formula: Formula,
 }
 
-/// What a property says of predicates, which are numbers ([`Worker::holds`]).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+impl Property {
+    /// Checks that it can be decided: each temporal operator may double the time that takes.
+    pub(crate) fn check_size(&self) -> Result<(), EvalError> {
+        let (name, count) = (&self.name, self.formula.operator_count());
+        if count <= MAX_OPERATORS {
+            return Ok(());
+        }
+        Err(EvalError(format!(
+            "a conjunct of {name} has {count} temporal operators; at most {MAX_OPERATORS} are supported"
+        )))
+    }
+}
+
+/// A temporal formula.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Formula {
-    /// `<>P`
-    Eventually(usize),
-    /// `[]<>P`
-    AlwaysEventually(usize),
-    /// `<>[]P`
-    EventuallyAlways(usize),
-    /// `P ~> Q`
-    LeadsTo(usize, usize),
+    /// A predicate of one state, by its number ([`Worker::holds`](crate::Worker::holds)).
+    Holds(usize),
+    /// `~F`, also written `!formula`.
+    Not(Box<Self>),
+    /// `F /\ G /\ …`
+    All(Vec<Self>),
+    /// `[]F`
+    Always(Box<Self>),
+}
+
+impl Formula {
+    /// `[]F`
+    #[must_use]
+    pub fn always(self) -> Self {
+        Self::Always(Box::new(self))
+    }
+
+    /// `<>F`
+    #[must_use]
+    pub fn eventually(self) -> Self {
+        !(!self).always()
+    }
+
+    /// `F \/ G`
+    #[must_use]
+    pub fn or(self, other: Self) -> Self {
+        !Self::All(vec![!self, !other])
+    }
+
+    /// `F ~> G`
+    #[must_use]
+    pub fn leads_to(self, other: Self) -> Self {
+        (!self).or(other.eventually()).always()
+    }
+
+    fn operator_count(&self) -> usize {
+        match self {
+            Self::Holds(_) => 0,
+            Self::Not(inner) => inner.operator_count(),
+            Self::All(parts) => parts.iter().map(Self::operator_count).sum(),
+            Self::Always(inner) => 1 + inner.operator_count(),
+        }
+    }
+}
+
+impl Not for Formula {
+    type Output = Self;
+
+    fn not(self) -> Self {
+        Self::Not(Box::new(self))
+    }
 }
 
 /// A behaviour that violates a property.
@@ -50,20 +110,19 @@ pub struct Lasso {
     pub back_to: Option<usize>,
 }
 
-/// What a violation looks like: from a state on everything stays in a region, and comes by some state again and again.
+/// How a violation ends: it stays in a region, and comes by some states again and again.
 struct Violation {
-    /// Where it can begin.
-    starts: Vec<bool>,
-    /// Where it stays.
     region: Vec<bool>,
-    /// Where it comes by, if it has to.
-    visits: Option<Vec<bool>>,
+    /// For each state, a bit for each kind of visit that it is good for.
+    visits: Vec<u16>,
+    /// The kinds that are needed.
+    needed: u16,
 }
 
 /// Looks for a behaviour that violates one of the properties; the first that is violated is told.
 ///
 /// # Errors
-/// If a predicate cannot be evaluated in a state.
+/// If a predicate cannot be evaluated in a state, or a formula has more than twelve temporal operators.
 pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -> Result<Option<Lasso>, Failure> {
     if properties.is_empty() {
         return Ok(None);
@@ -71,9 +130,13 @@ pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -
     let unmade = |error| Failure::Evaluation("the initial state".into(), error);
     let (mut worker, fairness) = (system.worker().map_err(unmade)?, system.fairness());
     for property in properties {
-        let violation = Violation::of(property.formula, graph, &mut worker)?;
-        let components = Components::fair(graph, &fairness, &violation);
-        let Some((first, mut way)) = violation.way(graph, &components) else { continue };
+        property.check_size().map_err(|why| Failure::Evaluation(property.name.clone(), why))?;
+        let tableau = Tableau::new(&property.formula, graph, &mut worker)?;
+        let mut ends = tableau.violations().map(|(phase, end)| (phase, Components::fair(graph, &fairness, &end), end));
+        let Some((phase, components, violation)) = ends.find(|(_, components, _)| !components.is_empty()) else {
+            continue;
+        };
+        let (first, mut way) = tableau.way(phase, |state| components.of(state).is_some());
         let reached = way.last().map_or(first, |edge| edge.to);
         let (from, cycle) = (way.len(), components.cycle(reached, &violation));
         way.extend(&cycle);
@@ -86,83 +149,4 @@ pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -
         return Ok(Some(Lasso { property: property.name.clone(), first: graph.row(first).to_vec(), steps, back_to }));
     }
     Ok(None)
-}
-
-impl Violation {
-    fn of(formula: Formula, graph: &Graph, worker: &mut impl Worker) -> Result<Self, Failure> {
-        let mut all = |predicate: usize, value: bool| -> Result<Vec<bool>, Failure> {
-            (0..graph.len()).map(|state| Ok(worker.holds(graph.row(state), predicate)? == value)).collect()
-        };
-        let region = match formula {
-            Formula::EventuallyAlways(_) => vec![true; graph.len() as usize],
-            Formula::Eventually(p) | Formula::AlwaysEventually(p) | Formula::LeadsTo(_, p) => all(p, false)?,
-        };
-        let both = |mask: Vec<bool>| mask.iter().zip(&region).map(|(a, b)| *a && *b).collect();
-        let starts = match formula {
-            Formula::AlwaysEventually(_) | Formula::EventuallyAlways(_) => region.clone(),
-            Formula::Eventually(_) => both((0..graph.len()).map(|state| state < graph.initial()).collect()),
-            Formula::LeadsTo(p, _) => both(all(p, true)?),
-        };
-        let visits = match formula {
-            Formula::EventuallyAlways(p) => Some(all(p, false)?),
-            _ => None,
-        };
-        let region = reached(graph, &starts, &region);
-        Ok(Self { starts, region, visits })
-    }
-
-    /// A shortest way from an initial state to where it begins, and on to a fair component: the first state, and steps.
-    fn way(&self, graph: &Graph, components: &Components<'_>) -> Option<(u32, Vec<Edge>)> {
-        const UNSEEN: u32 = u32::MAX;
-        // A place is a state before or after the beginning; for each, the one before it, and the first ones themselves.
-        let mut before = vec![UNSEEN; 2 * graph.len() as usize];
-        let mut queue: VecDeque<u32> = (0..graph.initial()).map(|state| 2 * state).collect();
-        queue.iter().for_each(|place| before[*place as usize] = *place);
-        let place = loop {
-            let place = queue.pop_front()?;
-            let (state, has_begun) = (place / 2, place % 2 == 1);
-            if has_begun && components.of(state).is_some() {
-                break place;
-            }
-            if !has_begun && self.starts[state as usize] && before[place as usize + 1] == UNSEEN {
-                before[place as usize + 1] = place;
-                queue.push_front(place);
-                queue.push_front(place + 1);
-                continue;
-            }
-            for edge in graph.steps(state) {
-                let next = 2 * edge.to + place % 2;
-                if before[next as usize] == UNSEEN && (!has_begun || self.region[edge.to as usize]) {
-                    before[next as usize] = place;
-                    queue.push_back(next);
-                }
-            }
-        };
-        let (mut way, mut at) = (Vec::new(), place);
-        while before[at as usize] != at {
-            let from = before[at as usize];
-            if from / 2 != at / 2 {
-                way.extend(graph.steps(from / 2).iter().find(|edge| edge.to == at / 2));
-            }
-            at = from;
-        }
-        way.reverse();
-        Some((at / 2, way))
-    }
-}
-
-/// What can be reached from some states inside a region.
-fn reached(graph: &Graph, starts: &[bool], region: &[bool]) -> Vec<bool> {
-    let mut found = starts.to_vec();
-    let mut todo: Vec<u32> = (0..graph.len()).filter(|state| starts[*state as usize]).collect();
-    while let Some(state) = todo.pop() {
-        for edge in graph.steps(state) {
-            let to = edge.to as usize;
-            if region[to] && !found[to] {
-                found[to] = true;
-                todo.push(edge.to);
-            }
-        }
-    }
-    found
 }

@@ -32,8 +32,8 @@ pub fn insert(asked: &mut Asked, at: Span, out: &mut Diagnostics) {
     let mut found = Vec::new();
     for question in questions.all {
         for clause in question.clauses {
-            let span = clause.formula.clone().predicates_mut().first().map_or(at, |e| e.span);
-            if !matches!(clause.formula, Formula::Initially(_)) {
+            let span = clause.formula.clone().exprs_mut().first().map_or(at, |e| e.span);
+            if !matches!(&clause.formula, Formula::Initially(p) if !p.any(&mut |e| e.kind.is_temporal())) {
                 let message = format!("`{}` is no invariant", question.name);
                 out.push(
                     Diagnostic::error("configuration", span, message).because("this speaks of more than one state"),

@@ -36,6 +36,8 @@ pub struct Options {
     pub invariants: Vec<String>,
     /// Compile `C <- Op` of the configuration in, so that `Constants::checked` needs nothing from a program.
     pub closed: bool,
+    /// The file may be a module that extends the model, as the one that TLC is run on often is.
+    pub may_extend: bool,
     /// Infer nothing: every type is `Value`.
     pub untyped: bool,
     /// Emit Rust as directly as possible.
@@ -149,8 +151,12 @@ impl Compilation {
     /// Reads a model, and with the loader the modules that it needs.
     #[must_use]
     pub fn new(source: Source, loader: &Loader<'_>, options: Options) -> Self {
+        let (source, extensions) = match options.may_extend {
+            true => on_stack(&options, || crate::root::find_model(source, loader)),
+            false => (source, Vec::new()),
+        };
         let mut sources = Sources::new(source);
-        let parsed = on_stack(&options, || parse(&mut sources, loader, options.configuration.as_ref()));
+        let parsed = on_stack(&options, || parse(&mut sources, extensions, loader, options.configuration.as_ref()));
         Self {
             options,
             sources,
@@ -445,11 +451,17 @@ impl Compilation {
 }
 
 /// After this: one tree per module, every text is known.
-fn parse(sources: &mut Sources, loader: &Loader<'_>, configuration: Option<&Source>) -> Answer<Parsed> {
+fn parse(
+    sources: &mut Sources,
+    extensions: Vec<Source>,
+    loader: &Loader<'_>,
+    configuration: Option<&Source>,
+) -> Answer<Parsed> {
     Answer::find(|out| {
         let configuration = configuration.cloned().and_then(|file| sources.add(file));
         let configuration = configuration.map(|file| crate::configuration::parse(file, out)).unwrap_or_default();
-        let (module, block) = crate::syntax::parse(sources.model(), out);
+        let (mut module, block) = crate::syntax::parse(sources.model(), out);
+        crate::root::append(&mut module, extensions, sources, out);
         let mut unsaid = Diagnostics::default();
         let modules = crate::load::load(&module, loader, sources, if block.is_some() { out } else { &mut unsaid });
         let seams = block.iter().flat_map(|block| crate::seam::parse(block, &modules, sources, out)).collect();

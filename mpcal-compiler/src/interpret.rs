@@ -6,6 +6,7 @@
 mod bounds;
 mod branches;
 mod builtins;
+mod claims;
 mod coverage;
 mod evaluate;
 mod explain;
@@ -22,18 +23,19 @@ use std::collections::{BTreeSet, HashMap};
 use mpcal_values::Value;
 
 pub use self::branches::{Arm, Branch};
+pub use self::claims::{Asked, Claim, Predicate, Temporal};
 pub use self::coverage::Coverage;
 pub use self::evaluate::Fault;
 pub use self::explain::Effects;
-pub use self::judge::{Asked, Judged, Part, Predicate, Seen};
+pub use self::judge::{Judged, Part, Seen};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Ran, Way};
 pub use crate::ast::Fairness;
 use crate::compilation::{Compilation, Trees, Typed};
 use crate::configuration::Configuration;
 use crate::normal::Normal;
+pub use crate::resolved::Role;
 use crate::resolved::{Expr, Model};
-pub use crate::resolved::{Formula, Role};
 use crate::stack::with_stack;
 
 /// What exploring a model found.

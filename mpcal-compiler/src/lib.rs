@@ -41,6 +41,7 @@ pub mod recorded;
 mod render;
 mod resolve;
 mod resolved;
+mod root;
 mod rust;
 mod seam;
 mod source;

@@ -42,7 +42,7 @@ struct Load<'l, 'd> {
 }
 
 /// A chain of modules longer than this is refused.
-const MAX_CHAIN: usize = 100;
+pub const MAX_CHAIN: usize = 100;
 
 impl Load<'_, '_> {
     fn needs(&mut self, module: &Module, depth: usize) {

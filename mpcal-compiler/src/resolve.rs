@@ -85,6 +85,8 @@ struct Resolver<'a, 'd> {
     in_definition: bool,
     /// What names of the translation stand for, where a question may mention them.
     observed: HashMap<Symbol, VariableId>,
+    /// What `Termination` waits for, in a question.
+    has_ended: Option<VariableId>,
     overrides: Vec<Override>,
     out: &'d mut Diagnostics,
 }
@@ -125,7 +127,7 @@ pub fn resolve(
         has_processes: !block.processes.is_empty(),
         bare: own.name.is_none() || own.extends.is_empty(),
         last_extended: own.extends.last().map(|name| name.span),
-        env: EnvId(0),
+        env: EnvId::OWN,
         instance_parameters: Vec::new(),
         let_instances: Vec::new(),
         olds: Vec::new(),
@@ -139,6 +141,7 @@ pub fn resolve(
         in_mapping: None,
         in_definition: false,
         observed: HashMap::new(),
+        has_ended: None,
         overrides: replaced.to_vec(),
         out,
     };

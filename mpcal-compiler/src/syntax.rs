@@ -143,7 +143,7 @@ pub(crate) fn tokens_of(source: &Source) -> Vec<Token> {
 }
 
 /// Whether there is an MPCal block in a file.
-fn has_block(source: &Source) -> bool {
+pub fn has_block(source: &Source) -> bool {
     find_block(&source.text).is_some()
 }
 

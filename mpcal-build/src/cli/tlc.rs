@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use mpcal_compiler::without_deadlock;
+use mpcal_compiler::{without_deadlock, Compilation, Source};
 
 use super::files::{directory, print, put, Mode, NewText};
 use super::{explain_trace, report, Exit, MessageFormat};
@@ -20,7 +20,7 @@ Examples:
 
 Exits 1 if TLC finds an error, which is shown in terms of the model. Translates first, as `mpcal-build tla` does.")]
 pub(super) struct Tlc {
-    /// The model.
+    /// The model, or a module that extends it.
     file: PathBuf,
     /// The tools of TLA+; otherwise TLA2TOOLS_JAR names them.
     #[arg(long, value_name = "JAR")]
@@ -43,18 +43,7 @@ impl Tlc {
             return Err(report::refuse(format, Some(&self.file), "not the name of a file", None));
         };
         let tools = Tools::find(self.tlc_jar.as_deref(), format)?;
-        let put = |old: &str, new: &str| {
-            put(&NewText { path: &self.file, old, new, what: "translated" }, Mode::Replace, format)
-        };
-        if self.pluscal {
-            let compilation = report::ask(config, &self.file, format, |c| c.rewritten().is_some())?;
-            let new = compilation.rewritten().ok_or(Exit::Fault)?;
-            put(&compilation.sources().model().text, new)?;
-            put(new, &tools.translate(name, new)?)?;
-        } else {
-            let compilation = report::ask(config, &self.file, format, |c| c.rewritten_tla().is_some())?;
-            put(&compilation.sources().model().text, compilation.rewritten_tla().ok_or(Exit::Fault)?)?;
-        }
+        self.translate(config, &tools, format)?;
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
             arguments.extend(self.configure(config.configuration.as_deref(), &tools)?);
@@ -64,6 +53,41 @@ impl Tlc {
             return explain_trace::explain(&self.file, &said.text, config, format);
         }
         Ok(if said.success { Exit::Fine } else { Exit::Fault })
+    }
+
+    /// Brings the translation up to date: the module that `--separate` has written, if the file extends one.
+    fn translate(&self, config: &Config, tools: &Tools, format: MessageFormat) -> Result<(), Exit> {
+        let whole = config.compilation(&self.file).map_err(|error| report::unreadable(format, &error))?;
+        let model = whole.sources().model();
+        // The translation must not depend on which module extends the model.
+        let ask =
+            |question: &dyn Fn(&Compilation) -> bool| report::ask(config, Path::new(&model.path), format, question);
+        let put = |file: &Source, old: &str, new: &str| {
+            put(&NewText { path: Path::new(&file.path), old, new, what: "translated" }, Mode::Replace, format)
+        };
+        if let Some(file) = whole.separate_file() {
+            if self.pluscal {
+                return Err(report::refuse(
+                    format,
+                    Some(Path::new(&file.path)),
+                    "`--pluscal` cannot write a separate module",
+                    None,
+                ));
+            }
+            let module = file.file_name().trim_end_matches(".tla");
+            return put(
+                file,
+                &file.text,
+                &ask(&|c| c.separate_tla(module).is_some())?.separate_tla(module).ok_or(Exit::Fault)?,
+            );
+        }
+        if !self.pluscal {
+            return put(model, &model.text, ask(&|c| c.rewritten_tla().is_some())?.rewritten_tla().ok_or(Exit::Fault)?);
+        }
+        let compilation = ask(&|c| c.rewritten().is_some())?;
+        let new = compilation.rewritten().ok_or(Exit::Fault)?;
+        put(model, &model.text, new)?;
+        put(model, new, &tools.translate(model.file_name(), new)?)
     }
 
     /// What names the configuration to TLC. Versions before 2.16 know `CHECK_DEADLOCK` only as an option.

@@ -32,7 +32,7 @@ Explores the model as it is written: no Java, no translation. Counts states as T
 if something is wrong, and shows how it comes about; 130 after Ctrl-C, with what was found until then. With `--message-format
 json`, standard error also tells how far it is.")]
 pub(super) struct Verify {
-    /// The model.
+    /// The model, or a module that extends it.
     file: PathBuf,
     /// Explore the generated Rust instead of interpreting the model. Cargo builds it first: for minutes the first time, then
     /// only when the model has changed.
@@ -191,7 +191,7 @@ impl Verify {
         }
         if let Some(file) = &self.test {
             let refuse = |why: String| report::refuse(format, Some(file), &why, None);
-            if let Some(test) = replay::test(&self.file, &found).map_err(refuse)? {
+            if let Some(test) = replay::test(Path::new(&compilation.sources().model().path), &found).map_err(refuse)? {
                 std::fs::write(file, test).map_err(|error| refuse(error.to_string()))?;
             }
         }

@@ -37,8 +37,8 @@ impl<'g> Components<'g> {
             for component in search.components(graph, &group, &states) {
                 groups += 1;
                 component.iter().for_each(|state| group[*state as usize] = groups);
-                let visits = violation.visits.as_ref();
-                if visits.is_some_and(|visits| component.iter().all(|state| !visits[*state as usize])) {
+                if component.iter().fold(violation.needed, |left, state| left & !violation.visits[*state as usize]) != 0
+                {
                     continue;
                 }
                 let had = own.had(&component, &group);
@@ -64,6 +64,10 @@ impl<'g> Components<'g> {
             }
         }
         own
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.of.iter().all(|component| *component == NONE)
     }
 
     /// The component of a state.

@@ -11,18 +11,20 @@ struct Missing<'c> {
     components: &'c Components<'c>,
     /// Whether each fairness is still to be seen to.
     fairness: Vec<bool>,
-    visits: Option<&'c [bool]>,
+    visits: &'c [u16],
+    /// The kinds of visits that are still to be made.
+    needed: u16,
 }
 
 impl Missing<'_> {
     fn is_empty(&self) -> bool {
-        self.visits.is_none() && self.fairness.iter().all(|missing| !missing)
+        self.needed == 0 && self.fairness.iter().all(|missing| !missing)
     }
 
     /// What a state is good for: that nothing can be taken in it.
     fn sees_state(&self, state: u32) -> bool {
         let is_disabled = |n: usize| self.is_weak(n) && !self.components.can_take(state, n);
-        self.visits.is_some_and(|visits| visits[state as usize]) || self.missing().any(is_disabled)
+        self.needed & self.visits[state as usize] != 0 || self.missing().any(is_disabled)
     }
 
     fn sees_step(&self, edge: Edge) -> bool {
@@ -42,7 +44,7 @@ impl Missing<'_> {
         for n in 0..self.fairness.len() {
             self.fairness[n] &= !self.is_weak(n) || self.components.can_take(state, n);
         }
-        self.visits = self.visits.filter(|visits| !visits[state as usize]);
+        self.needed &= !self.visits[state as usize];
     }
 
     /// The cycle takes a step.
@@ -58,7 +60,7 @@ impl Components<'_> {
         // Of what is strong, a component has either a step or no state in which one can be taken.
         let is_missing = |n: usize| !self.fairness[n].is_strong || self.has_enabled(start, n);
         let fairness = (0..self.fairness.len()).map(is_missing).collect();
-        let mut missing = Missing { components: self, fairness, visits: violation.visits.as_deref() };
+        let mut missing = Missing { components: self, fairness, visits: &violation.visits, needed: violation.needed };
         missing.at(start);
         let (mut cycle, mut at) = (Vec::new(), start);
         while !missing.is_empty() {

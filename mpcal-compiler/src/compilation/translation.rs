@@ -9,6 +9,7 @@ use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::names::Meaning;
 use crate::pluscal::{self, Translation};
 use crate::recorded::{self, Following};
+use crate::source::Source;
 use crate::syntax::File;
 
 impl Compilation {
@@ -57,9 +58,18 @@ impl Compilation {
         let (definitions, own) = (self.tla()?, self.files()?.0.module.name.as_ref()?.text);
         self.answer(&self.apart, |out| self.keep_apart(out)).sound()?;
         let tlc = if ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used)) { ", TLC" } else { "" };
-        let source = self.sources.model().file_name();
-        let head = format!("---- MODULE {module} ----\n{} from {source}.", Self::GENERATED);
+        let head = format!("---- MODULE {module} ----\n{}", self.separate_mark());
         Some(format!("{head}\nEXTENDS {own}{tlc}\n\n{definitions}\n====\n"))
+    }
+
+    /// The output of [`separate_tla`](Self::separate_tla), if it is among the files that were read.
+    #[must_use]
+    pub fn separate_file(&self) -> Option<&Source> {
+        self.sources.files().skip(1).find(|file| file.text.lines().nth(1) == Some(&self.separate_mark()))
+    }
+
+    fn separate_mark(&self) -> String {
+        format!("{} from {}.", Self::GENERATED, self.sources.model().file_name())
     }
 
     /// Reports what the module says of variables, if these are declared in another one.

@@ -1,16 +1,11 @@
 //! What a configuration asks of a model, answered for states.
 
-use std::ops::ControlFlow;
-
 use mpcal_values::{Seq, Value};
 
-use super::bounds::Bound;
+use super::claims::Predicate;
 use super::evaluate::{from_runtime, Eval, Fault, Run};
 use super::program::{Frame, Pc, Place, Process, Program, State};
-use crate::resolved::{
-    BoundId, Clause, Expr, ExprKind, Formula, Given, Initial, Observation, Observed, Role, VariableId,
-};
-use crate::symbol::Symbol;
+use crate::resolved::{Expr, ExprKind, Initial, Observation, Observed, VariableId};
 
 /// A state that is judged.
 #[derive(Debug)]
@@ -33,26 +28,6 @@ impl Seen<'_> {
     pub(super) fn width(&self) -> usize {
         self.globals.len() + self.processes.len()
     }
-}
-
-/// Something that is true of a state or a step, or not.
-#[derive(Clone, Debug)]
-pub struct Predicate {
-    /// The question, its clause, and which predicate of that.
-    place: [usize; 3],
-    /// The values of names in it.
-    given: Vec<(BoundId, Value)>,
-}
-
-/// Something that a configuration asks.
-#[derive(Clone, Debug)]
-pub struct Asked {
-    /// The operator that says it.
-    pub name: Symbol,
-    /// What it has to be.
-    pub role: Role,
-    /// What it says. A conjunction is several with one name.
-    pub formula: Formula<Predicate>,
 }
 
 /// An answer.
@@ -99,76 +74,6 @@ impl Program {
         Ok(None)
     }
 
-    /// What is asked.
-    ///
-    /// # Errors
-    /// If a set of values in a property cannot be evaluated.
-    pub fn questions(&self) -> Result<Vec<Asked>, Fault> {
-        let mut found = Vec::new();
-        let first = self.initial()?.into_iter().next();
-        let processes = first.iter().flat_map(|state| &state.processes);
-        let identifiers = Value::Set(processes.map(|process| process.id.clone()).collect());
-        for (n, question) in self.model.questions.iter().flat_map(|questions| &questions.all).enumerate() {
-            for (at, clause) in question.clauses.iter().enumerate() {
-                for given in self.given(clause, &identifiers)? {
-                    let mut part = 0;
-                    let formula = clause.formula.try_map(|_| {
-                        part += 1;
-                        Ok::<_, Fault>(Predicate { place: [n, at, part - 1], given: given.clone() })
-                    })?;
-                    found.push(Asked { name: question.name, role: question.role, formula });
-                }
-            }
-        }
-        Ok(found)
-    }
-
-    /// Every way to give values to the names of a clause. Of a state, that may depend on the `identifiers` of processes.
-    fn given(&self, clause: &Clause, identifiers: &Value) -> Eval<Vec<Vec<(BoundId, Value)>>> {
-        let nothing = Seen { globals: Vec::new(), processes: Vec::new() };
-        let mut all = vec![Vec::new()];
-        for given in &clause.given {
-            let mut next = Vec::new();
-            for known in &all {
-                let mut run = Run::of_states(self, &nothing, None);
-                run.identifiers = Some(identifiers.clone());
-                run.give(known);
-                match given {
-                    Given::Is(bound, e) => {
-                        let value = (*bound, run.eval(e)?);
-                        next.push(known.iter().cloned().chain([value]).collect());
-                    }
-                    Given::Each(binding) => run.each(std::slice::from_ref(binding), &mut |_| {
-                        let own: Eval<Vec<_>> =
-                            binding.names.iter().map(|name| Ok((*name, run.bound_value(*name)?))).collect();
-                        next.push(known.iter().cloned().chain(own?).collect::<Vec<_>>());
-                        Ok(ControlFlow::Continue(()))
-                    })?,
-                }
-            }
-            all = next;
-        }
-        Ok(all)
-    }
-
-    fn predicate(&self, predicate: &Predicate) -> Option<&Expr> {
-        let [question, clause, part] = predicate.place;
-        let clause = self.model.questions.as_ref()?.all.get(question)?.clauses.get(clause)?;
-        match (&clause.formula, part) {
-            (Formula::Steps(_, v), 1) => v.as_ref(),
-            (Formula::LeadsTo(_, q), 1) => Some(q),
-            (Formula::Steps(p, _) | Formula::LeadsTo(p, _), _) => Some(p),
-            (
-                Formula::Initially(p)
-                | Formula::Always(p)
-                | Formula::Eventually(p)
-                | Formula::AlwaysEventually(p)
-                | Formula::EventuallyAlways(p),
-                _,
-            ) => Some(p),
-        }
-    }
-
     /// Whether a predicate is true of a state.
     #[must_use]
     pub fn judge(&self, predicate: &Predicate, state: &Seen<'_>) -> Judged {
@@ -182,7 +87,7 @@ impl Program {
     /// # Errors
     /// If it cannot be evaluated.
     pub fn value(&self, asked: &Predicate, state: &Seen<'_>) -> Result<Value, Fault> {
-        Run::of_states(self, state, None).eval(self.predicate(asked).ok_or("nothing is asked")?)
+        Run::of_states(self, state, None).eval(&asked.expr)
     }
 
     /// The variables of the translation in a state, except `stack`; `pc` and those of procedures only `with_procedures`.
@@ -206,7 +111,7 @@ impl Program {
     #[must_use]
     pub fn judge_step(&self, a: &Predicate, v: Option<&Predicate>, now: &Seen<'_>, next: &Seen<'_>) -> Judged {
         let run = Run::of_states(self, now, Some(next));
-        let holds = run.judge(a).and_then(|is_one| match v.and_then(|v| self.predicate(v)) {
+        let holds = run.judge(a).and_then(|is_one| match v.map(|v| &*v.expr) {
             Some(v) if !is_one => from_runtime(run.eval(v)?.equal(&run.after(v)?)),
             _ => Ok(is_one),
         });
@@ -263,13 +168,9 @@ impl Program {
 }
 
 impl<'r> Run<'r> {
-    fn give(&self, given: &[(BoundId, Value)]) {
-        given.iter().for_each(|(name, value)| drop(self.bind(*name, Bound::Value(Ok(value.clone())))));
-    }
-
-    fn judge(&self, predicate: &Predicate) -> Eval<bool> {
-        self.give(&predicate.given);
-        self.truth(self.program.predicate(predicate).ok_or("nothing is asked")?)
+    fn judge(&self, predicate: &'r Predicate) -> Eval<bool> {
+        self.give(&predicate.scope);
+        self.truth(&predicate.expr)
     }
 
     fn judged(&self, holds: Eval<bool>) -> Judged {

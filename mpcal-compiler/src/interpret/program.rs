@@ -398,7 +398,7 @@ fn fixed(model: &Model) -> Vec<Option<OnceLock<Value>>> {
 }
 
 /// Which operators have a body with a property that it can inherit from other operators.
-fn operators_that(model: &Model, has: impl Fn(&Expr, &[bool]) -> bool) -> Vec<bool> {
+pub(super) fn operators_that(model: &Model, has: impl Fn(&Expr, &[bool]) -> bool) -> Vec<bool> {
     let mut known = vec![false; model.operators.len()];
     loop {
         let next: Vec<_> = model.operators.iter().map(|operator| has(&operator.body, &known)).collect();

@@ -17,6 +17,11 @@ use crate::symbol::Symbol;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct EnvId(pub(super) usize);
 
+impl EnvId {
+    /// The model's own module.
+    pub(super) const OWN: Self = Self(0);
+}
+
 /// What a name of a module stands for.
 #[derive(Clone, Debug)]
 pub(super) enum Item<'a> {
@@ -291,6 +296,10 @@ impl<'a> Resolver<'a, '_> {
             env.parts.push(instance.parameters.len());
         }
         let made = self.build(module, env, Some(&instance.with));
+        // Its translation, which is not read, may declare more variables.
+        for (name, e) in &instance.with {
+            self.envs[made.0].items.entry(name.text).or_insert(Item::Substituted(e));
+        }
         match key {
             Some(key) => {
                 if instance.local {
@@ -351,6 +360,11 @@ impl<'a> Resolver<'a, '_> {
     /// Where what `WITH` puts in place of a constant of this module is resolved.
     pub(super) fn outer(&self, env: EnvId) -> EnvId {
         self.envs[env.0].outer.unwrap_or(env)
+    }
+
+    /// Whether there is an `INSTANCE` on the way to a module.
+    pub(super) fn is_instantiated(&self, env: EnvId) -> bool {
+        self.envs[env.0].outer.is_some()
     }
 
     /// Notes that a definition has an id now.

@@ -37,6 +37,9 @@ impl Resolver<'_, '_> {
         if let Some((env, item)) = found {
             return self.item(env, &item, name, None, span);
         }
+        if let Some(id) = self.has_ended.filter(|_| &**name == "Termination" && !self.is_instantiated(self.env)) {
+            return ExprKind::Builtin(Op::Eventually.row(), vec![self.node(ExprKind::Variable(id), span)]);
+        }
         if let Some(op) = operators::call(name).filter(|o| self.extends(o.module)) {
             return if op.fixity == Fixity::Call(0) {
                 ExprKind::Builtin(op, Vec::new())
@@ -338,10 +341,18 @@ impl Resolver<'_, '_> {
         known.find(|m| !operators::STANDARD_MODULES.contains(&&***m)).copied()
     }
 
-    /// Goes to another module, where nothing is in scope but the block's global variables.
+    /// Goes to another module, where nothing is in scope but the block's global variables. An instantiated module may have its
+    /// own meaning for their names.
     pub(super) fn enter_module(&mut self, env: EnvId) -> Place {
         // What may use a definition that mentions a global variable is checked later.
-        let globals = self.globals.iter().map(|(name, g)| (*name, Entry::Variable(*g))).collect();
+        let is_hidden =
+            |name: &str| self.is_instantiated(env) && !matches!(self.find(env, name), None | Some((_, Item::Foreign)));
+        let globals = self
+            .globals
+            .iter()
+            .filter(|(name, _)| !is_hidden(name))
+            .map(|(name, g)| (*name, Entry::Variable(*g)))
+            .collect();
         let scope = std::mem::replace(&mut self.scope, globals);
         let in_definition = std::mem::replace(&mut self.in_definition, true);
         Place { env: std::mem::replace(&mut self.env, env), scope, in_mapping: self.in_mapping.take(), in_definition }

@@ -1,7 +1,7 @@
 //! What a configuration asks of a model: invariants, properties, constraints.
 //!
-//! They are operators of the module around the block, and may mention what the translation declares. Temporal formulas
-//! are taken apart here, so that all that is left are predicates of one state, or of two.
+//! They are operators of the module around the block, and may mention what the translation declares. A property is
+//! split into its conjuncts here, so that those about one state or one step are checked while the search runs.
 
 use super::modules::{EnvId, Item};
 use super::Resolver;
@@ -9,8 +9,8 @@ use crate::ast::{self, ExprKind as A, Name, Quantifier};
 use crate::diagnostic::Diagnostic;
 use crate::operators::Op;
 use crate::resolved::{
-    Clause, Expr, ExprKind, Formula, Given, Observation, Observed, OperatorId, Question, Questions, Role,
-    Specification, VariableKind,
+    Clause, ExprKind, Formula, Given, Observation, Observed, OperatorId, Question, Questions, Role, Specification,
+    VariableKind,
 };
 use crate::source::Span;
 use crate::symbol::Symbol;
@@ -45,6 +45,10 @@ impl<'a> Resolver<'a, '_> {
             observed.push((id, *what));
             self.observed.insert(*name, id);
         }
+        let has_ended =
+            self.new_variable(&Name { text: "Termination".into(), span: Span::default() }, VariableKind::Local);
+        observed.push((has_ended, Observation::HasEnded));
+        self.has_ended = Some(has_ended);
         for (role, name, at) in asked.operators {
             let is_of_translation = |own: &str| &**name == own && !self.is_definition(name);
             match role {
@@ -67,9 +71,8 @@ impl<'a> Resolver<'a, '_> {
                     continue;
                 }
                 Role::Property if is_of_translation("Termination") => {
-                    let has_ended = self.new_variable(&Name { text: *name, span: *at }, VariableKind::Local);
-                    observed.push((has_ended, Observation::HasEnded));
-                    let formula = Formula::Eventually(self.node(ExprKind::Variable(has_ended), *at));
+                    let kind = self.name(name, *at);
+                    let formula = Formula::Initially(self.node(kind, *at));
                     all.push(Question {
                         name: *name,
                         role: *role,
@@ -133,18 +136,6 @@ impl<'a> Resolver<'a, '_> {
         match &e.kind {
             A::Junction(true, items) => items.iter().for_each(|item| self.property(item, parts)),
             A::Prefix("[]", inner) => self.always(inner, parts),
-            A::Prefix("<>", inner) => {
-                let formula = match &inner.kind {
-                    A::Prefix("[]", p) if !matches!(p.kind, A::Action(..)) => Formula::EventuallyAlways(self.expr(p)),
-                    A::Action(..) | A::Prefix("[]", _) => return self.refuse(e, "it speaks of steps at some time"),
-                    _ => Formula::Eventually(self.expr(inner)),
-                };
-                self.clause(e, formula, parts);
-            }
-            A::Infix("~>", p, q) => {
-                let formula = Formula::LeadsTo(self.expr(p), self.expr(q));
-                self.clause(e, formula, parts);
-            }
             A::Quantified(Quantifier::ForAll, bindings, body) if bindings.iter().all(|b| b.set.is_some()) => {
                 self.scoped(|cx| {
                     let count = parts.given.len();
@@ -153,8 +144,13 @@ impl<'a> Resolver<'a, '_> {
                     parts.given.truncate(count);
                 });
             }
-            A::Name(name) if self.is_definition(name) => self.named(e, name, &[], parts),
-            A::Apply(name, arguments) if self.is_definition(&name.text) => self.named(e, &name.text, arguments, parts),
+            A::Name(name) if self.is_definition(name) => self.named(e, self.env, name, &[], parts),
+            A::Qualified(path) if let Some((env, name, arguments)) = self.in_instance(path) => {
+                self.named(e, env, name, arguments, parts);
+            }
+            A::Apply(name, arguments) if self.is_definition(&name.text) => {
+                self.named(e, self.env, &name.text, arguments, parts)
+            }
             _ => {
                 let formula = Formula::Initially(self.expr(e));
                 self.clause(e, formula, parts);
@@ -168,46 +164,48 @@ impl<'a> Resolver<'a, '_> {
                 let is_all = self.is_of_translation(subscript, "vars");
                 Formula::Steps(self.expr(action), (!is_all).then(|| self.expr(subscript)))
             }
-            A::Prefix("<>", p) if !matches!(p.kind, A::Action(..)) => Formula::AlwaysEventually(self.expr(p)),
-            A::Infix("=>", p, q) => match &q.kind {
-                A::Prefix("<>", q) if !matches!(q.kind, A::Action(..)) => Formula::LeadsTo(self.expr(p), self.expr(q)),
-                _ => Formula::Always(self.expr(e)),
-            },
             A::Junction(true, items) => return items.iter().for_each(|item| self.always(item, parts)),
             A::Prefix("[]", _) => return self.property(e, parts),
-            A::Prefix("<>", _) | A::Action(..) => return self.refuse(e, "it speaks of steps at some time"),
             _ => Formula::Always(self.expr(e)),
         };
         self.clause(e, formula, parts);
     }
 
-    /// Adds a formula whose predicates are those of states.
-    fn clause(&mut self, e: &ast::Expr, mut formula: Formula<Expr>, parts: &mut Parts) {
+    /// Adds a formula, unless it speaks of steps where it may not.
+    fn clause(&mut self, e: &ast::Expr, mut formula: Formula, parts: &mut Parts) {
         let is_step = matches!(formula, Formula::Steps(..));
         let speaks_of_more = |kind: &ExprKind| match kind {
             ExprKind::Opaque(..) => true,
             ExprKind::Builtin(op, _) if op.id == Op::Prime => !is_step,
-            ExprKind::Builtin(op, _) => matches!(op.id, Op::Always | Op::Eventually | Op::LeadsTo),
-            _ => false,
+            _ => is_step && kind.is_temporal(),
         };
-        if formula.predicates_mut().into_iter().any(|p| p.any(&mut |e| speaks_of_more(&e.kind))) {
-            return self.refuse(e, "it is none of `P`, `[]P`, `[][A]_v`, `<>P`, `[]<>P`, `<>[]P` and `P ~> Q`");
+        if formula.exprs_mut().into_iter().any(|p| p.any(&mut |e| speaks_of_more(&e.kind))) {
+            return self.refuse(e, "steps can only be mentioned as `[][A]_v`, in a conjunct of the whole property");
         }
         parts.clauses.push(Clause { given: parts.given.clone(), formula });
     }
 
     /// Whether an expression is this name of the translation, and no definition of the module.
     pub(super) fn is_of_translation(&self, e: &ast::Expr, name: &str) -> bool {
-        matches!(&e.kind, A::Name(own) if **own == *name) && !self.is_definition(name)
+        matches!(&e.kind, A::Name(own) if **own == *name)
+            && !self.is_definition(name)
+            && !self.is_instantiated(self.env)
     }
 
     fn is_definition(&self, name: &str) -> bool {
         self.lookup(name).is_none() && matches!(self.find(self.env, name), Some((_, Item::Definition(..))))
     }
 
-    /// A definition, with arguments: what it says.
-    fn named(&mut self, e: &ast::Expr, name: &Symbol, arguments: &[ast::Expr], parts: &mut Parts) {
-        let found = self.find(self.env, &self.overridden(*name));
+    /// `I!Name(arguments)`, where the instance `I` takes no parameters.
+    fn in_instance(&self, path: &'a [(Name, Vec<ast::Expr>)]) -> Option<(EnvId, &'a Symbol, &'a [ast::Expr])> {
+        let [(instance, given), (name, arguments)] = path else { return None };
+        let (_, Item::Instance(env)) = self.find(self.env, &instance.text)? else { return None };
+        (given.is_empty() && self.envs[env.0].parameters.is_empty()).then_some((env, &name.text, arguments))
+    }
+
+    /// A definition of a module, with arguments: what it says.
+    fn named(&mut self, e: &ast::Expr, env: EnvId, name: &Symbol, arguments: &[ast::Expr], parts: &mut Parts) {
+        let found = self.find_overridden(env, *name);
         let Some((env, Item::Definition(d, _))) = found.filter(|_| parts.depth < MAX_DEPTH) else {
             return self.refuse(e, "no definition of a property has this name");
         };

@@ -1,6 +1,6 @@
 //! `name <- by` of a configuration: one operator takes the place of another, or of a constant.
 
-use super::modules::Item;
+use super::modules::{EnvId, Item};
 use super::{definition_key, Resolver};
 use crate::diagnostic::Diagnostic;
 use crate::operators::{self, Fixity};
@@ -19,7 +19,7 @@ pub struct Override {
     pub span: Span,
 }
 
-impl Resolver<'_, '_> {
+impl<'a> Resolver<'a, '_> {
     /// Applies the overrides of all that is in use so far, and leaves the others in the list. An operator that takes the place
     /// of one definition may bring another into use.
     pub(super) fn replace_used(&mut self, pending: &mut Vec<Override>) {
@@ -68,5 +68,14 @@ impl Resolver<'_, '_> {
     /// The name of the definition that stands for a temporal formula, which is taken apart instead of being called.
     pub(super) fn overridden(&self, name: Symbol) -> Symbol {
         self.overrides.iter().find(|one| one.name == name).map_or(name, |one| one.by)
+    }
+
+    /// What such a name of a module stands for. A configuration reaches only what the model's own module sees by that name.
+    pub(super) fn find_overridden(&self, env: EnvId, name: Symbol) -> Option<(EnvId, Item<'a>)> {
+        let found = self.find(env, &name)?;
+        match self.find(EnvId::OWN, &name) {
+            Some((home, _)) if home == found.0 => self.find(EnvId::OWN, &self.overridden(name)),
+            _ => Some(found),
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! What a configuration asks of a model.
 
-use super::{Binding, BoundId, Expr, OperatorId, VariableId};
+use super::{Binding, BoundId, Expr, ExprKind, OperatorId, VariableId};
+use crate::operators::Op;
 use crate::symbol::Symbol;
 
 /// A name of the translation that is no global variable of the block, and what it stands for.
@@ -92,7 +93,7 @@ impl Question {
                 Given::Each(binding) => &mut *binding.set,
                 Given::Is(_, e) => e,
             }));
-            all.extend(clause.formula.predicates_mut());
+            all.extend(clause.formula.exprs_mut());
         }
         all
     }
@@ -129,7 +130,7 @@ pub struct Clause {
     /// The values, from the outside in.
     pub given: Vec<Given>,
     /// The formula.
-    pub formula: Formula<Expr>,
+    pub formula: Formula,
 }
 
 /// What a name in a clause stands for.
@@ -141,53 +142,31 @@ pub enum Given {
     Is(BoundId, Expr),
 }
 
-/// What must be true of behaviours; `P` is how a predicate is given.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Formula<P> {
-    /// `P`, of the first state.
-    Initially(P),
+/// What must be true of behaviours. In a property, `P` may be a temporal formula itself.
+#[derive(Clone, Debug)]
+pub enum Formula {
+    /// `P`, from the first state.
+    Initially(Expr),
     /// `[]P`
-    Always(P),
+    Always(Expr),
     /// `[][A]_v`; without `v` it is all variables.
-    Steps(P, Option<P>),
-    /// `<>P`
-    Eventually(P),
-    /// `[]<>P`
-    AlwaysEventually(P),
-    /// `<>[]P`
-    EventuallyAlways(P),
-    /// `P ~> Q`
-    LeadsTo(P, P),
+    Steps(Expr, Option<Expr>),
 }
 
-impl<P> Formula<P> {
-    /// The same formula of what `f` makes of its predicates.
-    ///
-    /// # Errors
-    /// Those of `f`.
-    pub fn try_map<'f, Q, E>(&'f self, mut f: impl FnMut(&'f P) -> Result<Q, E>) -> Result<Formula<Q>, E> {
-        Ok(match self {
-            Self::Initially(p) => Formula::Initially(f(p)?),
-            Self::Always(p) => Formula::Always(f(p)?),
-            Self::Steps(a, v) => Formula::Steps(f(a)?, v.as_ref().map(f).transpose()?),
-            Self::Eventually(p) => Formula::Eventually(f(p)?),
-            Self::AlwaysEventually(p) => Formula::AlwaysEventually(f(p)?),
-            Self::EventuallyAlways(p) => Formula::EventuallyAlways(f(p)?),
-            Self::LeadsTo(p, q) => Formula::LeadsTo(f(p)?, f(q)?),
-        })
-    }
-
-    /// Its predicates.
-    pub fn predicates_mut(&mut self) -> Vec<&mut P> {
+impl Formula {
+    /// Its expressions.
+    pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
         match self {
             Self::Steps(a, Some(v)) => vec![a, v],
-            Self::LeadsTo(p, q) => vec![p, q],
-            Self::Initially(p)
-            | Self::Always(p)
-            | Self::Steps(p, None)
-            | Self::Eventually(p)
-            | Self::AlwaysEventually(p)
-            | Self::EventuallyAlways(p) => vec![p],
+            Self::Initially(p) | Self::Always(p) | Self::Steps(p, None) => vec![p],
         }
+    }
+}
+
+impl ExprKind {
+    /// Whether it is `[]F`, `<>F` or `F ~> G`.
+    #[must_use]
+    pub fn is_temporal(&self) -> bool {
+        matches!(self, Self::Builtin(op, _) if matches!(op.id, Op::Always | Op::Eventually | Op::LeadsTo))
     }
 }
