@@ -91,11 +91,8 @@ impl Batch {
     fn push(&mut self, at: usize, from: Key, change: Change<'_>) {
         let key = change.key.bits();
         self.steps += 1;
-        if change.components.is_empty() {
-            return;
-        }
         let recent = &mut self.recent[change.key.start() as usize % RECENT];
-        if *recent == key {
+        if change.components.is_empty() | (*recent == key) {
             return;
         }
         *recent = key;
@@ -335,36 +332,44 @@ where
         let [first, others @ ..] = workers else { return Ok(()) };
         let is_short = level.len() <= BLOCK;
         let level = Mutex::new(level);
-        let explore = |worker, next: &mut Level| {
+        let explore = |thread, worker, next: &mut Level| {
             // The others need not go on when one cannot.
-            self.explore(&level, worker, next).inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
+            self.explore(&level, thread, worker, next).inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
         };
         // A thread costs more than a few states.
         if is_short {
-            return explore(first, next);
+            return explore(0, first, next);
         }
         thread::scope(|scope| {
-            let explore_part = |worker, mut part| explore(worker, &mut part).map(|()| part);
-            let others = others.iter_mut().map(|worker| (worker, next.part()));
-            let others: Vec<_> =
-                others.map(|(worker, part)| spawn(scope, move || explore_part(worker, part))).collect();
-            let explored = explore(first, next);
-            for other in others {
-                next.append(other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?)?;
+            let start = |(thread, worker)| {
+                let mut part = next.part();
+                spawn(scope, move || explore(thread, worker, &mut part).map(|()| part))
+            };
+            let others: Vec<_> = (1..).zip(others).map(start).collect();
+            let explored = explore(0, first, next);
+            for (thread, other) in (1..).zip(others) {
+                next.append(thread, other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?)?;
             }
             explored
         })
     }
 
     /// What one thread does of it.
-    fn explore(&self, level: &Mutex<&mut Level>, worker: &mut S::Worker, next: &mut Level) -> io::Result<()> {
+    fn explore(
+        &self,
+        level: &Mutex<&mut Level>,
+        thread: usize,
+        worker: &mut S::Worker,
+        next: &mut Level,
+    ) -> io::Result<()> {
         let (width, mut batch, mut unpacked) = (self.system.width(), Batch::default(), Vec::new());
         // What is taken is explored: a search that is resumed begins with what is not.
         while !self.has_to_pause() {
-            let taken = level.lock().take()?;
+            let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };
             block.unpack(width, &mut unpacked)?;
             let states: Vec<&Row> = unpacked.chunks_exact(width).collect();
+            worker.prepare(&states);
             let (mut stutters, mut excluded, mut doubles) = (0, 0, 0);
             for (at, row) in states.iter().copied().enumerate() {
                 let before = batch.steps;

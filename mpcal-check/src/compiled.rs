@@ -99,6 +99,10 @@ pub struct Sections<M: Model> {
 }
 
 impl<M: Model> Worker for Sections<M> {
+    fn prepare(&mut self, states: &[&Row]) {
+        self.memories.prepare(states);
+    }
+
     fn key(&mut self, state: &Row) -> Key {
         self.memories.enter(state)
     }
@@ -114,12 +118,10 @@ impl<M: Model> Worker for Sections<M> {
         show: &mut impl FnMut(Action, Change<'_>),
     ) -> Result<Standing, Failure> {
         self.check(state)?;
-        self.memories.enter(state);
-        let mut may_end = true;
-        for n in 0..self.components.processes.len() {
-            let known = self.memories.outcomes(n, || self.components.run(n, state));
+        let mut may_end = self.memories.begin(state);
+        while let Some((process, known)) = self.memories.next(|n| self.components.run(n, state)) {
             for (way, (components, by)) in (0u32..).zip(known.ways) {
-                show(Action { process: n as u32, way }, Change { components, key: key.changed(by) });
+                show(Action { process, way }, Change { components, key: key.changed(by) });
             }
             may_end &= known.has_ended.map_err(Failure::clone)?;
         }

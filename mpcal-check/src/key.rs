@@ -66,36 +66,31 @@ pub(crate) struct Hashed {
 
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 impl Hashed {
-    /// Becomes another state, and gives its key.
-    pub(crate) fn set(&mut self, state: &Row) -> Key {
+    /// Becomes another state. Gives its key, and the [`bit`] of each component that has changed.
+    pub(crate) fn set(&mut self, state: &Row) -> (Key, u32) {
         if self.row.len() != state.len() {
             let hashes = (0..).zip(state).map(|(at, value)| hash(at, *value)).collect();
             *self = Self { row: state.to_vec(), hashes, key: Key::of(state) };
         }
-        if self.row == state {
-            return self.key;
-        }
+        let mut changed = 0;
         for (n, (old, new)) in self.row.chunks_mut(LANES).zip(state.chunks(LANES)).enumerate() {
             for lane in differences(old, new) {
                 let at = n * LANES + lane;
                 let before = std::mem::replace(&mut self.hashes[at], hash(at as u32, new[lane]));
                 self.key = self.key.changed(Key(self.hashes[at].wrapping_sub(before)));
                 old[lane] = new[lane];
+                changed |= bit(at);
             }
         }
-        self.key
+        (self.key, changed)
     }
+}
 
-    #[inline]
-    pub(crate) fn row(&self) -> &Row {
-        &self.row
-    }
-
-    /// The key of some of its components.
-    #[inline]
-    pub(crate) fn key_of(&self, components: &[u16]) -> Key {
-        Key(components.iter().fold(0, |sum, at| sum.wrapping_add(self.hashes[*at as usize])))
-    }
+/// Stands for a number in a set of one word, which may then seem to hold others, too.
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+#[inline]
+pub(crate) fn bit(number: usize) -> u32 {
+    1 << (number % 32)
 }
 
 #[cfg(feature = "interpret")]

@@ -41,7 +41,8 @@ impl Room {
 /// States that are still to be explored.
 pub(crate) struct Level {
     width: usize,
-    blocks: VecDeque<Block>,
+    /// The blocks that each thread has filled.
+    parts: Vec<VecDeque<Block>>,
     /// The block that is being filled.
     open: Packed,
     /// The state that was added last, and room for the next one.
@@ -73,7 +74,7 @@ impl Level {
     pub(crate) fn new(width: usize, room: &Arc<Room>) -> Self {
         Self {
             width,
-            blocks: VecDeque::new(),
+            parts: vec![VecDeque::new()],
             open: Packed::default(),
             last: vec![0; width],
             next: vec![0; width],
@@ -160,25 +161,28 @@ impl Level {
             let at = file.append(&block.bytes)?;
             Block::InFile { file: self.file.clone(), at, len, states }
         };
-        self.blocks.push_back(block);
+        self.parts[0].push_back(block);
         Ok(())
     }
 
-    /// Adds all states of another part.
-    pub(crate) fn append(&mut self, mut other: Self) -> io::Result<()> {
+    /// Adds the part that a thread has filled.
+    pub(crate) fn append(&mut self, thread: usize, mut other: Self) -> io::Result<()> {
         self.close()?;
         other.close()?;
         self.len += other.len;
-        self.blocks.append(&mut other.blocks);
+        self.parts.resize_with(self.parts.len().max(thread + 1), VecDeque::new);
+        self.parts[thread].extend(other.parts.into_iter().flatten());
         Ok(())
     }
 
-    /// Takes the first block, and says how many states were taken before it.
-    pub(crate) fn take(&mut self) -> io::Result<Option<(usize, Block)>> {
-        if self.blocks.is_empty() {
-            self.close()?;
-        }
-        let Some(block) = self.blocks.pop_front() else { return Ok(None) };
+    /// Takes a block for a thread, and says how many states were taken before it. A thread goes on from the states that it has found,
+    /// because it remembers steps like theirs; then it helps at the far end of the longest part.
+    pub(crate) fn take(&mut self, thread: usize) -> io::Result<Option<(usize, Block)>> {
+        self.close()?;
+        let own = self.parts.get_mut(thread).and_then(VecDeque::pop_front);
+        let Some(block) = own.or_else(|| self.parts.iter_mut().max_by_key(|part| part.len())?.pop_back()) else {
+            return Ok(None);
+        };
         let before = self.taken;
         self.taken += block.states();
         self.len -= block.states();
@@ -191,7 +195,7 @@ impl Level {
     /// All blocks, one after the other.
     pub(crate) fn blocks(&mut self) -> io::Result<impl ExactSizeIterator<Item = &Block>> {
         self.close()?;
-        Ok(self.blocks.iter())
+        Ok(self.parts.iter().flatten().collect::<Vec<_>>().into_iter())
     }
 }
 

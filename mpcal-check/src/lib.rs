@@ -63,6 +63,7 @@ mod search;
 #[cfg(feature = "runtime")]
 pub mod simulation;
 mod system;
+mod table;
 #[cfg(feature = "interpret")]
 pub mod trace;
 mod visited;

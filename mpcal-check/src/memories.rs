@@ -1,54 +1,40 @@
-//! What the sections of every process led to, as one thread knows it. Threads tell each other, so that hardly any section runs
-//! twice.
+//! What the sections of every process led to, as one thread knows it.
+
+mod exchange;
 
 use std::ops::Range;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
-use parking_lot::Mutex;
-
+pub(crate) use self::exchange::Exchange;
+use self::exchange::Member;
 use crate::key::{Hashed, Key};
-use crate::memory::{Finding, Known, Memory, Outcomes, Remembered};
-use crate::system::Row;
-
-/// What others have told a thread and it has not looked at, one after the other:
-///
-/// ```text
-/// process, its state, key (3), numbers in touched, numbers in row, touched …, row …
-/// ```
-type Inbox = Mutex<Vec<u32>>;
-
-/// How many numbers wait there, more or less.
-const MOST: usize = 1 << 20;
-
-/// All threads that explore a system.
-#[derive(Default)]
-pub(crate) struct Exchange(Mutex<Vec<Weak<Inbox>>>);
+use crate::memory::{Known, Lookups, Memory, Outcomes, Remembered};
+use crate::system::{select, Row};
 
 /// What one thread knows.
+#[derive(Default)]
 pub(crate) struct Memories {
     of_process: Vec<Memory>,
-    /// The component that has the state of the first process.
-    first: usize,
-    /// The state that is explored.
-    state: Hashed,
-    inbox: Arc<Inbox>,
-    all: Arc<Exchange>,
+    member: Member,
+    /// The states that are prepared, one after the other, with their keys and what is known of each process in each.
+    rows: Vec<u32>,
+    width: usize,
+    keys: Vec<Key>,
+    known: Vec<Known>,
+    /// The one that is explored, the processes that may be able to do something in it, and how many of them have had their turn.
+    current: usize,
+    active: Vec<u32>,
+    turn: usize,
+    /// Room for preparing.
+    hashed: Hashed,
+    changed: Vec<u32>,
+    lookups: Lookups,
 }
 
 impl Memories {
     /// Knows nothing yet of the processes whose states are in these components.
     pub(crate) fn new(processes: Range<usize>, all: &Arc<Exchange>) -> Self {
-        let inbox = Arc::default();
-        let mut inboxes = all.0.lock();
-        inboxes.retain(|other| other.strong_count() > 0);
-        inboxes.push(Arc::downgrade(&inbox));
-        Self {
-            first: processes.start,
-            state: Hashed::default(),
-            of_process: processes.map(|_| Memory::default()).collect(),
-            inbox,
-            all: all.clone(),
-        }
+        Self { of_process: processes.map(Memory::new).collect(), member: Member::join(all), ..Self::default() }
     }
 
     /// What each process has led to.
@@ -56,64 +42,78 @@ impl Memories {
         &self.of_process
     }
 
+    /// Looks up the states that are explored next.
+    pub(crate) fn prepare(&mut self, states: &[&Row]) {
+        let (Some(first), count) = (states.first(), self.of_process.len()) else { return };
+        (self.width, self.current) = (first.len(), 0);
+        for news in self.member.trade() {
+            news.findings().for_each(|(n, finding)| self.of_process[n].prefetch(finding.key));
+            news.findings().for_each(|(n, finding)| _ = self.of_process[n].learn(finding, None));
+        }
+        self.rows.clear();
+        self.keys.clear();
+        self.changed.clear();
+        for state in states {
+            let (key, changed) = self.hashed.set(state);
+            self.rows.extend_from_slice(state);
+            self.keys.push(key);
+            self.changed.push(changed);
+        }
+        self.changed[0] = u32::MAX;
+        self.known.resize(states.len() * count, Known::NOT);
+        for (n, memory) in self.of_process.iter_mut().enumerate() {
+            memory.limit();
+            let found = memory.find_all(states, &self.changed, &mut self.lookups);
+            self.known.chunks_exact_mut(count).zip(found).for_each(|(known, found)| known[n] = found);
+        }
+    }
+
     /// Goes to a state, and gives its key.
     #[inline]
     pub(crate) fn enter(&mut self, state: &Row) -> Key {
-        self.state.set(state)
+        match (self.current..self.keys.len()).find(|at| self.rows[at * self.width..][..self.width] == *state) {
+            Some(at) => self.current = at,
+            None => self.prepare(&[state]),
+        }
+        self.keys[self.current]
     }
 
-    /// What a process can do in that state; if that is not known, the variables that it touches and what that comes to.
+    /// Begins to go through the processes in a state. Says whether those that [`next`](Self::next) skips have all ended.
+    #[inline]
+    pub(crate) fn begin(&mut self, state: &Row) -> bool {
+        self.enter(state);
+        let known = &self.known[self.current * self.of_process.len()..][..self.of_process.len()];
+        select(known.iter().map(|known| !matches!(*known, Known::BLOCKED | Known::ENDED)), &mut self.active);
+        self.turn = 0;
+        known.iter().fold(true, |all, known| all & (*known != Known::BLOCKED))
+    }
+
+    /// The next process, and what it can do. If that is not known, `run` gives the variables that it touches and what that comes to.
     #[inline(always)]
-    pub(crate) fn outcomes(&mut self, n: usize, run: impl FnOnce() -> (Vec<u16>, Outcomes)) -> Remembered<'_> {
-        let process = self.state.row()[self.first + n];
-        let known = self.of_process[n].find(process, &self.state).unwrap_or_else(|| self.find_out(n, process, run));
-        self.of_process[n].take(process, known)
+    pub(crate) fn next(&mut self, run: impl FnOnce(usize) -> (Vec<u16>, Outcomes)) -> Option<(u32, Remembered<'_>)> {
+        let n = *self.active.get(self.turn)? as usize;
+        self.turn += 1;
+        let known = match self.known[self.current * self.of_process.len() + n] {
+            Known::NOT => self.find_out(n, run),
+            known => known,
+        };
+        Some((n as u32, self.of_process[n].take(&self.rows[self.current * self.width..], known)))
     }
 
     #[inline(never)]
-    fn find_out(&mut self, n: usize, process: u32, run: impl FnOnce() -> (Vec<u16>, Outcomes)) -> Known {
-        if let Some(known) = self.listen().then(|| self.of_process[n].find(process, &self.state)).flatten() {
+    fn find_out(&mut self, n: usize, run: impl FnOnce(usize) -> (Vec<u16>, Outcomes)) -> Known {
+        let (memory, state) = (&mut self.of_process[n], &self.rows[self.current * self.width..]);
+        // An earlier one of the prepared states may have found it out.
+        let known = memory.find(state);
+        if known != Known::NOT {
             return known;
         }
-        let (mut touched, outcomes) = run();
-        touched.push((self.first + n) as u16);
-        let finding =
-            Finding { process, touched: &touched, key: self.state.key_of(&touched).words(), row: &outcomes.row() };
+        let (mut touched, outcomes) = run(n);
+        let row = outcomes.row();
+        let finding = memory.finding(state, &mut touched, &row);
         if outcomes.failure.is_none() {
-            self.tell(n, finding);
+            self.member.news.push(n, finding);
         }
-        self.of_process[n].learn(finding, outcomes.failure)
-    }
-
-    /// Tells the others what came of a process.
-    fn tell(&self, n: usize, Finding { process, touched, key, row }: Finding<'_>) {
-        let others = self.all.0.lock();
-        for other in others.iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, &self.inbox)) {
-            let mut inbox = other.lock();
-            // Who has nothing to do does not listen. What it misses, it finds out for itself.
-            if inbox.len() > MOST {
-                inbox.clear();
-            }
-            inbox.extend([n as u32, process, key[0], key[1], key[2], touched.len() as u32, row.len() as u32]);
-            inbox.extend(touched.iter().copied().map(u32::from));
-            inbox.extend_from_slice(row);
-        }
-    }
-
-    /// Takes in what others have told; whether there was something.
-    fn listen(&mut self) -> bool {
-        let told = std::mem::take(&mut *self.inbox.lock());
-        let (mut rest, mut touched) = (&told[..], Vec::new());
-        let is_news = !rest.is_empty();
-        while let [n, process, a, b, c, variables, numbers, after @ ..] = rest {
-            let (variables, after) = after.split_at(*variables as usize);
-            let (row, after) = after.split_at(*numbers as usize);
-            touched.clear();
-            touched.extend(variables.iter().map(|variable| *variable as u16));
-            self.of_process[*n as usize]
-                .learn(Finding { process: *process, touched: &touched, key: [*a, *b, *c], row }, None);
-            rest = after;
-        }
-        is_news
+        memory.learn(finding, outcomes.failure)
     }
 }

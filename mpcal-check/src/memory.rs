@@ -1,17 +1,20 @@
 //! What the sections of a process led to, by the state of the process and the values that they touched.
 //!
 //! Looking it up is most of what a check does, and most of that is waiting for memory. So, like a state, these values are known by
-//! their [key](Key) alone, and all that they lead to lies together in one row of numbers:
+//! a key alone, many states are looked up at once, and all that they lead to lies together in one row of numbers:
 //!
 //! ```text
 //! end and ways, (changes, key (3), (component, value) …) for each …
 //! ```
 
 use foldhash::fast::FixedState;
-use hashbrown::{HashMap, HashTable};
+use hashbrown::HashMap;
+use prefetch_index::prefetch_index;
+use xxhash_rust::xxh3::xxh3_128;
 
-use crate::key::{Hashed, Key};
+use crate::key::{bit, Key};
 use crate::system::{Failure, Row};
+use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
 /// All that a process can do in a state.
 #[derive(Debug)]
@@ -66,14 +69,27 @@ pub(crate) struct Finding<'f> {
     pub(crate) process: u32,
     /// The components that it depends on, and the key of their values.
     pub(crate) touched: &'f [u16],
-    pub(crate) key: [u32; 3],
+    pub(crate) key: u128,
     /// Its [outcomes](Outcomes::row).
     pub(crate) row: &'f [u32],
 }
 
 /// Where outcomes are.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Known(u32);
+
+impl Known {
+    /// They have to be found out.
+    pub(crate) const NOT: Self = Self(0);
+    /// The process can do nothing, as in most states.
+    pub(crate) const BLOCKED: Self = Self(1);
+    pub(crate) const ENDED: Self = Self(2);
+
+    #[inline(always)]
+    fn of(entry: u128) -> Self {
+        Self((entry >> 1) as u32)
+    }
+}
 
 /// Outcomes as they are remembered.
 pub(crate) struct Remembered<'m> {
@@ -83,25 +99,50 @@ pub(crate) struct Remembered<'m> {
 }
 
 /// What the sections of one process led to.
-#[derive(Default)]
 pub(crate) struct Memory {
-    /// The sets of components that were touched, the state of the process among them.
-    sets: Vec<Box<[u16]>>,
+    /// The component that has its state.
+    component: usize,
+    sets: Vec<Touched>,
     by_process: Vec<Own>,
-    places: HashTable<Place>,
+    /// A [`Known`] for each key of what was touched.
+    places: Table,
     rows: Rows,
-    /// The one row of all states in which the process can do nothing, which are most.
-    blocked: Option<Known>,
-    /// What was asked for last: neighbouring states differ little.
-    last: Option<Place>,
     failures: HashMap<Known, Failure, FixedState>,
 }
 
-/// The key of what was touched, and what came of it.
-#[derive(Clone, Copy)]
-struct Place {
-    key: [u32; 3],
-    known: Known,
+/// Components that a section has touched, the state of the process among them.
+struct Touched {
+    /// Each with a random factor.
+    components: Box<[(u16, u128)]>,
+    bits: u32,
+}
+
+impl Touched {
+    fn new(components: &[u16]) -> Self {
+        let bits = components.iter().fold(0, |bits, at| bits | bit(usize::from(*at)));
+        Self { components: components.iter().map(|at| (*at, xxh3_128(&at.to_le_bytes()))).collect(), bits }
+    }
+
+    /// The key of their values: the upper bits of a random linear combination are a universal hash (Dietzfelbinger, 1996).
+    #[inline(always)]
+    fn key(&self, state: &Row) -> u128 {
+        let term = |(at, factor): &(u16, u128)| factor.wrapping_mul(u128::from(state[usize::from(*at)]) + 1);
+        let key = self.components.iter().map(term).fold(0, u128::wrapping_add) >> PAYLOAD_BITS << PAYLOAD_BITS;
+        // Consecutive values would lie in the table at regular distances.
+        key ^ key << 64
+    }
+}
+
+/// Room for looking up many states at once.
+#[derive(Default)]
+pub(crate) struct Lookups {
+    /// The states that differ from the one before in something that the process touches.
+    differing: Vec<u32>,
+    /// The keys of those, each with its place in `differing`, and what they lead to.
+    keys: Vec<(u32, u128)>,
+    found: Vec<Known>,
+    /// For each state, the place in `differing` of the last one up to it.
+    sources: Vec<u32>,
 }
 
 /// What is known of a state of the process.
@@ -109,8 +150,8 @@ struct Place {
 struct Own {
     /// Which sets were touched from it, for that may depend on values: set `n` has bit `n % 32`.
     sets: u32,
-    /// The one that was touched last.
-    likely: u32,
+    /// The [`bit`]s of the components in any of them.
+    bits: u32,
     /// How many steps were taken from it.
     taken: u64,
 }
@@ -120,7 +161,6 @@ const MOST: usize = 1 << 25;
 const MOST_SETS: usize = 1 << 16;
 
 /// Rows of numbers, one after the other.
-#[derive(Default)]
 struct Rows {
     chunks: Vec<Vec<u32>>,
     len: usize,
@@ -130,6 +170,11 @@ struct Rows {
 const CHUNK: usize = 1 << 16;
 
 impl Rows {
+    /// The rows of the constants of [`Known`].
+    fn new() -> Self {
+        Self { chunks: vec![vec![FAILS, GOES_ON, ENDED]], len: 0 }
+    }
+
     /// A row, and what is behind it.
     #[inline]
     fn at(&self, Known(at): Known) -> &[u32] {
@@ -138,9 +183,7 @@ impl Rows {
 
     fn push(&mut self, row: &[u32]) -> Known {
         if self.chunks.last().is_none_or(|chunk| chunk.len() + row.len() > CHUNK) {
-            // Most processes have little to remember.
-            let room = if self.chunks.is_empty() { 0 } else { CHUNK };
-            self.chunks.push(Vec::with_capacity(room.max(row.len())));
+            self.chunks.push(Vec::with_capacity(CHUNK.max(row.len())));
         }
         let last = self.chunks.len() - 1;
         let at = last * CHUNK + self.chunks[last].len();
@@ -157,43 +200,120 @@ const FAILS: u32 = 2 << 30;
 const END: u32 = 3 << 30;
 
 impl Memory {
-    /// What is known of a process in this state, where the variables have these values.
-    #[inline(always)]
-    pub(crate) fn find(&mut self, process: u32, state: &Hashed) -> Option<Known> {
-        let Own { likely, .. } = *self.by_process.get(process as usize).filter(|own| own.sets != 0)?;
-        self.look_up(likely as usize, state).or_else(|| self.look_further(process, state))
-    }
-
-    /// The outcomes in a state, if they are known to touch a set of components.
-    #[inline(always)]
-    fn look_up(&mut self, set: usize, state: &Hashed) -> Option<Known> {
-        let key = state.key_of(&self.sets[set]);
-        let is_it = |place: &Place| place.key == key.words();
-        if !self.last.as_ref().is_some_and(is_it) {
-            self.last = Some(*self.places.find(key.start(), is_it)?);
+    pub(crate) fn new(component: usize) -> Self {
+        Self {
+            component,
+            sets: Vec::new(),
+            by_process: Vec::new(),
+            places: Table::default(),
+            rows: Rows::new(),
+            failures: HashMap::default(),
         }
-        self.last.map(|place| place.known)
     }
 
-    fn look_further(&mut self, process: u32, state: &Hashed) -> Option<Known> {
-        let Own { sets, likely, .. } = self.by_process[process as usize];
-        let mut others = (0..self.sets.len()).filter(|set| *set != likely as usize && sets & bit(*set) != 0);
-        let (set, known) = others.find_map(|set| Some((set, self.look_up(set, state)?)))?;
-        self.by_process[process as usize].likely = set as u32;
-        Some(known)
+    /// Forgets all outcomes if they have become too many. That makes every [`Known`] meaningless.
+    pub(crate) fn limit(&mut self) {
+        if self.rows.len + 4 * self.places.len() > MOST || self.sets.len() > MOST_SETS {
+            self.by_process.iter_mut().for_each(|own| (own.sets, own.bits) = (0, 0));
+            *self = Self { by_process: std::mem::take(&mut self.by_process), ..Self::new(self.component) };
+        }
+    }
+
+    #[inline(always)]
+    fn own(&self, state: &Row) -> Own {
+        self.by_process.get(state[self.component] as usize).copied().unwrap_or_default()
+    }
+
+    /// Shows the key of each set that the process has touched from its state.
+    #[inline(always)]
+    fn keys(&self, state: &Row, mut show: impl FnMut(u128)) {
+        let mut left = self.own(state).sets;
+        while left != 0 {
+            let mut set = left.trailing_zeros() as usize;
+            while let Some(touched) = self.sets.get(set) {
+                show(touched.key(state));
+                set += u32::BITS as usize;
+            }
+            left &= left - 1;
+        }
+    }
+
+    /// Looks up many states. `changed` has the [`bit`]s in which each differs from the one before it, and all bits for the first.
+    /// Each loop starts to load what the next one needs.
+    pub(crate) fn find_all<'r>(
+        &self,
+        states: &[&Row],
+        changed: &[u32],
+        room: &'r mut Lookups,
+    ) -> impl Iterator<Item = Known> + 'r {
+        let Lookups { differing, keys, found, sources } = room;
+        differing.resize(states.len(), 0);
+        sources.resize(states.len(), 0);
+        let mut count = 0;
+        for (at, ((state, changed), source)) in states.iter().zip(changed).zip(&mut *sources).enumerate() {
+            differing[count as usize] = at as u32;
+            count += u32::from((self.own(state).bits | bit(self.component)) & changed != 0);
+            *source = count - 1;
+        }
+        keys.clear();
+        for (source, at) in (0..count).zip(&*differing) {
+            self.keys(states[*at as usize], |key| {
+                self.prefetch(key);
+                keys.push((source, key));
+            });
+        }
+        found.clear();
+        found.resize(count as usize, Known::NOT);
+        for (source, key) in keys.iter() {
+            let (known, best) = (Known::of(self.places.get(*key)), &mut found[*source as usize]);
+            prefetch_index(self.rows.at(known), 0);
+            prefetch_index(self.rows.at(known), 8);
+            *best = known.max(*best);
+        }
+        sources.iter().map(|source| found[*source as usize])
+    }
+
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, key: u128) {
+        self.places.prefetch(key);
+    }
+
+    /// Looks up one state.
+    pub(crate) fn find(&self, state: &Row) -> Known {
+        let mut best = Known::NOT;
+        self.keys(state, |key| best = best.max(Known::of(self.places.get(key))));
+        best
     }
 
     /// Counts the steps of some outcomes as taken, and shows them.
     #[inline(always)]
-    pub(crate) fn take(&mut self, process: u32, known: Known) -> Remembered<'_> {
+    pub(crate) fn take(&mut self, state: &Row, known: Known) -> Remembered<'_> {
         let row = self.rows.at(known);
         let ways = Ways { left: row[0] & !END, rest: &row[1..] };
-        self.by_process[process as usize].taken += u64::from(ways.left);
+        self.by_process[state[self.component] as usize].taken += u64::from(ways.left);
         let has_ended = match row[0] & END {
             FAILS => Err(&self.failures[&known]),
             end => Ok(end == ENDED),
         };
         Remembered { ways, has_ended }
+    }
+
+    /// What a section that has touched these variables of a state has found. Adds the state of the process to them.
+    pub(crate) fn finding<'f>(&mut self, state: &Row, touched: &'f mut Vec<u16>, row: &'f [u32]) -> Finding<'f> {
+        touched.push(self.component as u16);
+        let set = self.set(touched);
+        Finding { process: state[self.component], touched, key: self.sets[set].key(state), row }
+    }
+
+    /// The number of a set of components, which is new or not.
+    fn set(&mut self, touched: &[u16]) -> usize {
+        let is_it = |Touched { components, .. }: &Touched| {
+            components.len() == touched.len() && components.iter().map(|(at, _)| at).eq(touched)
+        };
+        self.sets.iter().position(is_it).unwrap_or_else(|| {
+            self.sets.push(Touched::new(touched));
+            self.sets.len() - 1
+        })
     }
 
     /// Takes in what was found out, and what is wrong with it.
@@ -202,24 +322,18 @@ impl Memory {
         Finding { process, touched, key, row }: Finding<'_>,
         failure: Option<Failure>,
     ) -> Known {
-        if self.rows.len + 4 * self.places.len() > MOST || self.sets.len() == MOST_SETS {
-            self.by_process.iter_mut().for_each(|own| own.sets = 0);
-            *self = Self { by_process: std::mem::take(&mut self.by_process), ..Self::default() };
-        }
-        let set = self.sets.iter().position(|known| **known == *touched).unwrap_or_else(|| {
-            self.sets.push(touched.into());
-            self.sets.len() - 1
-        });
+        let set = self.set(touched);
         self.by_process.resize(self.by_process.len().max(process as usize + 1), Own::default());
         let own = &mut self.by_process[process as usize];
-        (own.sets, own.likely) = (own.sets | bit(set), set as u32);
-        let hash = |key| Key::from_words(key).start();
-        let place = self.places.entry(hash(key), |place| place.key == key, |place| hash(place.key));
-        let place = place.or_insert_with(|| match row {
-            [GOES_ON] => Place { key, known: *self.blocked.get_or_insert_with(|| self.rows.push(row)) },
-            _ => Place { key, known: self.rows.push(row) },
-        });
-        let known = place.get().known;
+        own.sets |= bit(set);
+        own.bits |= self.sets[set].bits;
+        let known = match row {
+            [GOES_ON] => Known::BLOCKED,
+            [ENDED] => Known::ENDED,
+            row => self.rows.push(row),
+        };
+        self.places.reserve(1);
+        self.places.insert(key | u128::from(known.0) << 1 | OCCUPIED);
         if let Some(failure) = failure {
             self.failures.insert(known, failure);
         }
@@ -230,10 +344,6 @@ impl Memory {
     pub(crate) fn taken(&self) -> impl Iterator<Item = (u32, u64)> + '_ {
         (0..).zip(&self.by_process).map(|(process, own)| (process, own.taken))
     }
-}
-
-fn bit(set: usize) -> u32 {
-    1 << (set % 32)
 }
 
 /// The ways of a process.

@@ -32,11 +32,6 @@ impl Run {
         self.file.append(bytemuck::cast_slice(&numbers)).map(|_| ())
     }
 
-    /// How many there are.
-    pub(crate) fn len(&self) -> usize {
-        self.len
-    }
-
     /// All of them, a page at a time.
     pub(crate) fn pages(&self) -> impl Iterator<Item = io::Result<Vec<Found>>> + '_ {
         (0..self.pages.len()).map(|page| self.page(page))

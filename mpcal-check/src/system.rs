@@ -23,6 +23,18 @@ pub(crate) fn differences(one: &Row, other: &Row) -> impl Iterator<Item = usize>
     })
 }
 
+/// Lists the places of the flags that are set, also without branches.
+#[inline(always)]
+pub(crate) fn select(flags: impl ExactSizeIterator<Item = bool>, out: &mut Vec<u32>) {
+    out.resize(flags.len(), 0);
+    let mut len = 0;
+    for (at, flag) in flags.enumerate() {
+        out[len] = at as u32;
+        len += usize::from(flag);
+    }
+    out.truncate(len);
+}
+
 /// A transition system.
 pub trait System: Sync {
     /// What explores it in one thread.
@@ -67,6 +79,11 @@ pub trait System: Sync {
 
 /// What explores a system in one thread.
 pub trait Worker {
+    /// Says which states are likely to be explored next, in order, so that they can be looked up together.
+    fn prepare(&mut self, states: &[&Row]) {
+        let _ = states;
+    }
+
     /// What stands for a state: states with equal keys are taken for one.
     fn key(&mut self, state: &Row) -> Key {
         Key::of(state)

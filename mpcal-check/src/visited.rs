@@ -1,7 +1,6 @@
 //! The states that were found: of each, the first 88 bits of its key and 38 bits of that of the one that it was found from.
 //!
-//! A shard is a table with linear probing, in the order of the keys: it grows by moving everything once, front to
-//! back. So a state takes 21 to 27 bytes.
+//! They are in a few [tables](Table), the shards, where a state takes about 26 bytes.
 //!
 //! Where that is more than there is room for, all states go to a file, and the tables are empty again. What is found from
 //! then on may be there already, which [`Visited::settle`] finds out for all of a level at once: the file is read from
@@ -18,12 +17,11 @@ use parking_lot::Mutex;
 
 use crate::key::Key;
 use crate::runs::Run;
+use crate::system::select;
+use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
 /// This many threads can add states at a time.
-const SHARDS: usize = 64;
-
-/// How many states a shard has room for at first.
-const FIRST: usize = 64;
+const SHARDS: usize = 16;
 
 /// Less room is taken for so many bytes: files would be many and short.
 const LEAST: u64 = 1 << 20;
@@ -36,36 +34,30 @@ const MOST_WAYS: usize = 1000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Found(pub(crate) u128);
 
-/// The bits behind those of the key, and the last two of them.
-const REST: u32 = 40;
+/// The flags at the end of an entry.
 const TAG: u32 = 2;
 const IS_DOUBLE: u128 = 2;
-const IS_STATE: u128 = 1;
 
 impl Found {
     /// A state; nothing comes before an initial one.
     #[inline]
     pub(crate) fn new(key: Key, from: Option<Key>) -> Self {
-        let from = from.map_or(0, |key| (key.bits() >> (u128::BITS - REST + TAG)).max(1));
-        Self(key.bits() >> REST << REST | from << TAG | IS_STATE)
+        let from = from.map_or(0, |key| (key.bits() >> (u128::BITS - PAYLOAD_BITS + TAG)).max(1));
+        Self(key.bits() >> PAYLOAD_BITS << PAYLOAD_BITS | from << TAG | OCCUPIED)
     }
 
     /// A state as a file has it, which may be any number.
     pub(crate) fn kept(number: u128) -> Self {
-        Self(number >> TAG << TAG | IS_STATE)
+        Self(number >> TAG << TAG | OCCUPIED)
     }
 
     fn is_double(self) -> bool {
         self.0 & IS_DOUBLE != 0
     }
 
-    fn is_none(self) -> bool {
-        self.0 == 0
-    }
-
     /// Whether both are one state.
     pub(crate) fn is(self, other: Self) -> bool {
-        (self.0 ^ other.0) >> REST == 0
+        (self.0 ^ other.0) >> PAYLOAD_BITS == 0
     }
 
     /// The beginning of its key: states are in the order of these.
@@ -75,7 +67,8 @@ impl Found {
 
     /// Where the keys of the states begin that it may have been found from; nothing for an initial one.
     fn before(self) -> Option<(u64, u64)> {
-        let (from, known) = ((self.0 as u64) << (u64::BITS - REST), u64::MAX << (u64::BITS - REST + TAG));
+        let (from, known) =
+            ((self.0 as u64) << (u64::BITS - PAYLOAD_BITS), u64::MAX << (u64::BITS - PAYLOAD_BITS + TAG));
         (from & known != 0).then_some((from & known, from | !known))
     }
 }
@@ -89,8 +82,7 @@ pub(crate) struct Visited {
     most: u64,
     directory: PathBuf,
     runs: Vec<Run>,
-    /// How many states are in a table and in a file.
-    doubles: u64,
+    len: AtomicU64,
     /// Whether some states of the level that is explored are to be left out.
     has_doubles: bool,
     /// States of the level that is explored, and of the next, that were there before, and how often they are in it too much.
@@ -100,20 +92,20 @@ pub(crate) struct Visited {
 /// Keys as those of [`Found`], without what stands behind them.
 type Again = HashMap<u128, u32, FixedState>;
 
-/// Lists of places, one for each shard, to be used again and again by a thread that adds states.
-#[derive(Debug)]
-pub(crate) struct Places([Vec<u32>; SHARDS]);
-
-impl Default for Places {
-    fn default() -> Self {
-        Self([const { Vec::new() }; SHARDS])
-    }
+/// Room that a thread uses again and again to add states.
+#[derive(Debug, Default)]
+pub(crate) struct Places {
+    of_shard: [Vec<u32>; SHARDS],
+    is_new: Vec<bool>,
 }
+
+/// How many lookups ahead a state is prefetched.
+const AHEAD: usize = 16;
 
 impl Visited {
     /// No states. They may take so many bytes of memory; those that do not fit go to a directory.
     pub(crate) fn new(most: u64, directory: &Path) -> Self {
-        let shards = [const { Mutex::new(Shard { states: Vec::new(), count: 0, open: Vec::new() }) }; SHARDS];
+        let shards = std::array::from_fn(|number| Mutex::new(Shard::new(number)));
         let (taken, most, directory) = (AtomicU64::new(0), most.max(LEAST), directory.to_owned());
         Self {
             shards,
@@ -121,7 +113,7 @@ impl Visited {
             most,
             directory,
             runs: Vec::new(),
-            doubles: 0,
+            len: AtomicU64::new(0),
             has_doubles: false,
             again: Default::default(),
         }
@@ -129,28 +121,31 @@ impl Visited {
 
     /// Adds states; gives the places of those that are new, in order.
     pub(crate) fn add(&self, found: &[Found], places: &mut Places, new: &mut Vec<u32>) {
-        new.clear();
-        let Places(places) = places;
-        places.iter_mut().for_each(Vec::clear);
-        (0..).zip(found).for_each(|(at, found)| places[shard(found.start())].push(at));
-        for (shard, places) in self.shards.iter().zip(&*places).filter(|(_, places)| !places.is_empty()) {
-            let mut shard = shard.lock();
-            self.taken.fetch_add(shard.reserve(places.len()), Ordering::Relaxed);
-            shard.fetch(places.iter().map(|at| found[*at as usize].start()));
-            let known = new.len();
-            new.extend(places.iter().filter(|at| shard.add(found[**at as usize])));
-            if !self.runs.is_empty() {
-                shard.open.extend(new[known..].iter().map(|at| found[*at as usize]));
-                self.taken.fetch_add(((new.len() - known) * size_of::<Found>()) as u64, Ordering::Relaxed);
+        let Places { of_shard, is_new } = places;
+        (0..).zip(found).for_each(|(at, found)| of_shard[shard(found.start())].push(at));
+        is_new.resize(found.len(), false);
+        let mut grown = 0;
+        // Shards that another thread has come last.
+        for waits in [false, true] {
+            for (shard, places) in self.shards.iter().zip(&mut *of_shard).filter(|(_, places)| !places.is_empty()) {
+                let Some(mut shard) = (if waits { Some(shard.lock()) } else { shard.try_lock() }) else { continue };
+                grown += shard.add(found, places, is_new);
+                if !self.runs.is_empty() {
+                    places.retain(|at| is_new[*at as usize]);
+                    shard.open.extend(places.iter().map(|at| found[*at as usize]));
+                    grown += places.len() * size_of::<Found>();
+                }
+                places.clear();
             }
         }
-        new.sort_unstable();
+        select(is_new.iter().copied(), new);
+        self.len.fetch_add(new.len() as u64, Ordering::Relaxed);
+        self.taken.fetch_add(grown as u64, Ordering::Relaxed);
     }
 
     /// How many there are: too many while some of a level are not settled.
     pub(crate) fn len(&self) -> u64 {
-        let in_memory: usize = self.shards.iter().map(|shard| shard.lock().count).sum();
-        self.runs.iter().map(|run| run.len() as u64).sum::<u64>() + in_memory as u64 - self.doubles
+        self.len.load(Ordering::Relaxed)
     }
 
     /// Whether it is time to [spill](Self::spill).
@@ -162,13 +157,13 @@ impl Visited {
     pub(crate) fn spill(&mut self) -> io::Result<()> {
         self.settle()?;
         let mut run = Run::new(&self.directory)?;
-        for shard in &mut self.shards {
-            let mut all: Vec<_> = std::mem::take(shard.get_mut()).alone().collect();
+        for (number, shard) in self.shards.iter_mut().enumerate() {
+            let mut all: Vec<_> = std::mem::replace(shard.get_mut(), Shard::new(number)).alone().collect();
             all.sort_unstable();
             run.extend(&all)?;
         }
         self.runs.push(run);
-        (*self.taken.get_mut(), self.doubles) = (0, 0);
+        *self.taken.get_mut() = 0;
         Ok(())
     }
 
@@ -188,10 +183,10 @@ impl Visited {
                 for reader in &mut readers {
                     is_double = is_double || reader.has(state)?;
                 }
-                if let Some(at) = shard.find(state).ok().filter(|_| is_double) {
-                    shard.states[at].0 |= IS_DOUBLE;
-                    self.doubles += 1;
-                    let left = again.entry(state.0 >> REST).or_default();
+                if is_double {
+                    shard.states.update(state.0 | IS_DOUBLE);
+                    *self.len.get_mut() -= 1;
+                    let left = again.entry(state.0 >> PAYLOAD_BITS).or_default();
                     *left = left.saturating_add(1);
                 }
             }
@@ -211,7 +206,7 @@ impl Visited {
         if !self.has_doubles {
             return false;
         }
-        match self.again[0].lock().get_mut(&(key.bits() >> REST)) {
+        match self.again[0].lock().get_mut(&(key.bits() >> PAYLOAD_BITS)) {
             Some(left) if *left > 0 => {
                 *left -= 1;
                 true
@@ -222,20 +217,30 @@ impl Visited {
 
     /// What [`is_double`](Self::is_double) knows, of this level and of the next: keys, and behind them how often they are left out.
     pub(crate) fn again(&self) -> [Vec<u128>; 2] {
-        [0, 1].map(|at| self.again[at].lock().iter().map(|(key, left)| key << REST | u128::from(*left)).collect())
+        [0, 1]
+            .map(|at| self.again[at].lock().iter().map(|(key, left)| key << PAYLOAD_BITS | u128::from(*left)).collect())
     }
 
     /// Takes in what [`again`](Self::again) gave.
     pub(crate) fn leave_out(&mut self, again: [Vec<u128>; 2]) {
-        let known = |all: Vec<u128>| all.into_iter().map(|state| (state >> REST, state as u32)).collect();
+        let known = |all: Vec<u128>| all.into_iter().map(|state| (state >> PAYLOAD_BITS, state as u32)).collect();
         self.again = again.map(|all| Mutex::new(known(all)));
         self.has_doubles = !self.again[0].get_mut().is_empty();
     }
 
-    /// All states, in parts.
+    /// All states, in parts. Each spans a whole shard: a narrow range of keys would pile up in one place of a table that is still small.
     pub(crate) fn each(&self, mut show: impl FnMut(Vec<Found>) -> io::Result<()>) -> io::Result<()> {
         self.shards.iter().try_for_each(|shard| show(shard.lock().alone().collect()))?;
-        self.runs.iter().flat_map(Run::pages).try_for_each(|page| show(page?))
+        let mut part: Vec<Found> = Vec::new();
+        for page in self.runs.iter().flat_map(Run::pages) {
+            for state in page? {
+                if part.last().is_some_and(|last| shard(last.start()) != shard(state.start())) {
+                    show(std::mem::take(&mut part))?;
+                }
+                part.push(state);
+            }
+        }
+        show(part)
     }
 
     /// The ways to a state from an initial one, both included. It was found on one of them; there is hardly ever another, which
@@ -271,74 +276,42 @@ fn shard(start: u64) -> usize {
     (start >> (u64::BITS - SHARDS.ilog2())) as usize
 }
 
-/// A table: where a state would be is the start of its key, scaled to the room that there is.
-#[derive(Default)]
+/// The states whose keys begin alike. No two share a cache line.
+#[repr(align(64))]
 struct Shard {
-    states: Vec<Found>,
-    count: usize,
+    states: Table<{ SHARDS.ilog2() }>,
     /// Those that were not looked up in files yet.
     open: Vec<Found>,
 }
 
 impl Shard {
-    fn place(&self, start: u64) -> usize {
-        // All keys of a shard begin with the same bits.
-        ((u128::from(start << SHARDS.ilog2()) * self.states.len() as u128) >> 64) as usize
+    /// Shards start at different sizes, so that they grow at different times.
+    fn new(number: usize) -> Self {
+        Self { states: Table::with_buckets(2 * SHARDS + number), open: Vec::new() }
     }
 
-    /// Makes room for this many states, so that a quarter of the table stays empty; says how many bytes it takes more.
-    fn reserve(&mut self, more: usize) -> u64 {
-        let before = self.states.len();
-        if (self.count + more) * 4 <= before * 3 {
-            return 0;
-        }
-        let room = ((self.count + more) * 5 / 3).max(FIRST);
-        for state in std::mem::replace(&mut self.states, vec![Found::default(); room]) {
-            if !state.is_none() {
-                let at = self.find(state).unwrap_or_else(|free| free);
-                self.states[at] = state;
+    /// Adds the states at some places, and notes which are new; says by how many bytes it has grown.
+    fn add(&mut self, found: &[Found], places: &[u32], is_new: &mut [bool]) -> usize {
+        let grown = self.states.reserve(places.len());
+        let mut ahead = places.iter().map(|at| found[*at as usize].0);
+        ahead.by_ref().take(AHEAD).for_each(|state| self.states.prefetch(state));
+        for at in places.iter().map(|at| *at as usize) {
+            if let Some(state) = ahead.next() {
+                self.states.prefetch(state);
             }
+            is_new[at] = self.states.insert(found[at].0);
         }
-        ((room - before) * size_of::<Found>()) as u64
-    }
-
-    /// Looks at where keys that start like this would be. The processor waits for all of these places together, and not for one
-    /// after the other.
-    fn fetch(&self, starts: impl Iterator<Item = u64>) {
-        std::hint::black_box(starts.fold(0, |seen, start| seen ^ self.states[self.place(start)].0 as u64));
-    }
-
-    /// The place of a state, or the free one where it belongs.
-    fn find(&self, state: Found) -> Result<usize, usize> {
-        let mut at = self.place(state.start());
-        while !self.states[at].is_none() {
-            if self.states[at].is(state) {
-                return Ok(at);
-            }
-            at = if at + 1 == self.states.len() { 0 } else { at + 1 };
-        }
-        Err(at)
-    }
-
-    /// Adds a state; whether it is new.
-    fn add(&mut self, state: Found) -> bool {
-        let Err(at) = self.find(state) else { return false };
-        self.states[at] = state;
-        self.count += 1;
-        true
+        grown
     }
 
     /// The states whose keys start with something between these.
     fn within(&self, (first, last): (u64, u64)) -> impl Iterator<Item = Found> + '_ {
-        let (len, end) = (self.states.len(), self.place(last));
-        let from = (self.place(first)..self.place(first) + len)
-            .take_while(move |at| *at <= end || !self.states[at % len].is_none());
-        let found = from.map(move |at| self.states[at % len]).filter(|state| !state.is_none() && !state.is_double());
-        found.filter(move |state| (first..=last).contains(&state.start()))
+        let range = u128::from(first) << 64..=u128::from(last) << 64 | u128::from(u64::MAX);
+        self.states.within(range).map(Found).filter(|state| !state.is_double())
     }
 
     /// The states that are in no file.
     fn alone(&self) -> impl Iterator<Item = Found> + '_ {
-        self.states.iter().copied().filter(|state| !state.is_none() && !state.is_double())
+        self.states.entries().map(Found).filter(|state| !state.is_double())
     }
 }

@@ -99,9 +99,10 @@ impl Answers {
 
     fn evaluate(&mut self, shared: &Shared, engine: &Engine, test: usize, states: [&Row; 2]) -> Result<bool, Failure> {
         let Test { name, what } = &shared.tests[test];
+        let likely = &self.known[test].touched;
         let Judged { holds, touched, parts } = match what {
-            What::State(p) => engine.see(states[0], |seen| shared.program.judge(p, seen)),
-            What::Idle => engine.see(states[0], |seen| shared.program.may_idle(seen)),
+            What::State(p) => engine.judge(states[0], likely, |seen| shared.program.judge(p, seen)),
+            What::Idle => engine.judge(states[0], likely, |seen| shared.program.may_idle(seen)),
             What::Step(a, v) => {
                 engine.see_step(states, |now, next| shared.program.judge_step(a, v.as_ref(), now, next))
             }
@@ -132,7 +133,8 @@ impl Answers {
 #[cold]
 fn number_parts(engine: &Engine, columns: &mut [Column], wanted: usize, state: u32) -> u32 {
     let (n, at) = (columns[wanted].process, state as usize);
-    let process = engine.process(n, state);
+    let needs_variables = columns.iter().any(|column| column.process == n && column.part != Part::Control);
+    let process = if needs_variables { engine.process(n, state) } else { engine.control(n, state) };
     for Column { part, values, numbers, .. } in columns.iter_mut().filter(|column| column.process == n) {
         numbers.resize(numbers.len().max(at + 1), UNKNOWN);
         let next = values.len() as u32;

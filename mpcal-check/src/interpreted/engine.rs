@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use mpcal_compiler::interpret::{Part, Process, Seen, State};
+use mpcal_compiler::interpret::{Judged, Part, Process, Seen, State};
 use mpcal_values::{EvalError, Value};
 
 use super::Shared;
@@ -69,14 +69,28 @@ impl Engine {
     /// Looks at a state.
     pub(super) fn see<T>(&self, state: &Row, look: impl FnOnce(&Seen<'_>) -> T) -> T {
         let Some(generated) = &self.generated else { return look(&self.shared.seen(state)) };
-        look(&generated.mirror(&self.shared, state, &mut generated.mirrors.borrow_mut()[0]))
+        look(&generated.mirror(&self.shared, state, |_| true, &mut generated.mirrors.borrow_mut()[0]))
+    }
+
+    /// Judges a state. Of generated code only the `likely` variables and processes are converted, unless the answer needs others.
+    pub(super) fn judge(&self, state: &Row, likely: &BTreeSet<u16>, judge: impl Fn(&Seen<'_>) -> Judged) -> Judged {
+        let first = self.generated.as_ref().filter(|_| !likely.is_empty()).map(|generated| {
+            let is_wanted = |place| likely.contains(&(place as u16));
+            judge(&generated.mirror(&self.shared, state, is_wanted, &mut generated.mirrors.borrow_mut()[0]))
+        });
+        first
+            .filter(|first| first.touched.iter().all(|place| likely.contains(place)))
+            .unwrap_or_else(|| self.see(state, judge))
     }
 
     /// Looks at a state and the one after it.
     pub(super) fn see_step<T>(&self, [now, next]: [&Row; 2], look: impl FnOnce(&Seen<'_>, &Seen<'_>) -> T) -> T {
         let Some(generated) = &self.generated else { return look(&self.shared.seen(now), &self.shared.seen(next)) };
         let [first, second] = &mut *generated.mirrors.borrow_mut();
-        look(&generated.mirror(&self.shared, now, first), &generated.mirror(&self.shared, next, second))
+        look(
+            &generated.mirror(&self.shared, now, |_| true, first),
+            &generated.mirror(&self.shared, next, |_| true, second),
+        )
     }
 
     /// A state, in the numbers of the interpreter.
@@ -95,6 +109,16 @@ impl Engine {
         Cow::Owned(process)
     }
 
+    /// The same, where only its [`Part::Control`] matters.
+    pub(super) fn control(&self, n: usize, number: u32) -> Cow<'_, Process> {
+        if self.generated.is_none() || !self.shared.program.has_no_procedures() {
+            return self.process(n, number);
+        }
+        let mut process = self.shared.first[n].clone();
+        self.shared.program.restore(&mut process, self.label(n, number), &[]);
+        Cow::Owned(process)
+    }
+
     /// The label of the state of a process that has a number.
     pub(super) fn label(&self, n: usize, number: u32) -> &str {
         match &self.generated {
@@ -110,11 +134,18 @@ impl Engine {
 }
 
 impl Generated {
-    fn mirror<'m>(&self, shared: &Shared, row: &Row, Mirror { numbers, state }: &'m mut Mirror) -> Seen<'m> {
+    fn mirror<'m>(
+        &self,
+        shared: &Shared,
+        row: &Row,
+        is_wanted: impl Fn(usize) -> bool,
+        Mirror { numbers, state }: &'m mut Mirror,
+    ) -> Seen<'m> {
         for (at, (known, number)) in numbers.iter_mut().zip(row.iter().copied()).enumerate() {
-            if known.replace(number) == Some(number) {
+            if *known == Some(number) || !is_wanted(self.place(shared, at)) {
                 continue;
             }
+            *known = Some(number);
             if let Some(n) = at.checked_sub(shared.component(0)) {
                 self.restore(shared, n, number, &mut state.processes[n]);
             } else if let Some(cell) = at.checked_sub(state.globals.len()) {
@@ -125,6 +156,12 @@ impl Generated {
             }
         }
         state.seen()
+    }
+
+    /// The variable or process that a component belongs to, as [`Judged::touched`] numbers them.
+    fn place(&self, shared: &Shared, component: usize) -> usize {
+        let Some(cell) = component.checked_sub(shared.globals.len()) else { return component };
+        self.cells.get(cell).map_or_else(|| component - self.cells.len(), |(n, _)| shared.globals.len() + n)
     }
 
     fn restore(&self, shared: &Shared, n: usize, number: u32, process: &mut Process) {

@@ -53,11 +53,13 @@ impl Judge {
     }
 
     /// Whether the constraints admit a state.
+    #[inline]
     fn admits(&mut self, state: &Row) -> Result<bool, Failure> {
         let is_beyond = self.shared.beyond().is_some_and(|beyond| state[beyond] == 1);
         Ok(!is_beyond && self.first_false(|shared| &shared.constraints, [state; 2])?.is_none())
     }
 
+    #[inline]
     fn may_idle(&mut self, state: &Row) -> Result<bool, Failure> {
         Ok(self.shared.idle.is_some() && self.first_false(|shared| shared.idle.as_slice(), [state; 2])?.is_none())
     }
@@ -125,10 +127,10 @@ impl Sections {
         })
     }
 
-    /// The process that takes a step.
+    /// Where the process is that takes a step.
     fn process(&self, state: &Row, action: Action) -> Cow<'_, Process> {
         let n = action.process as usize;
-        self.judge.engine.process(n, state[self.judge.shared.component(n)])
+        self.judge.engine.control(n, state[self.judge.shared.component(n)])
     }
 
     fn count_branches(&mut self, state: &Row) {
@@ -156,6 +158,10 @@ impl Sections {
 }
 
 impl Worker for Sections {
+    fn prepare(&mut self, states: &[&Row]) {
+        self.memories.prepare(states);
+    }
+
     fn key(&mut self, state: &Row) -> Key {
         match self.judge.shared.identity.is_plain() {
             true => self.memories.enter(state),
@@ -185,12 +191,10 @@ impl Worker for Sections {
         if !is_plain {
             state.clone_into(&mut self.next);
         }
-        let mut may_end = true;
-        self.memories.enter(state);
-        for n in 0..shared.processes.len() {
-            let known = self.memories.outcomes(n, || self.judge.engine.run(n, state));
+        let mut may_end = self.memories.begin(state);
+        while let Some((process, known)) = self.memories.next(|n| self.judge.engine.run(n, state)) {
             for (way, (components, by)) in (0..).zip(known.ways) {
-                let (action, change) = (Action { process: n as u32, way }, Change { components, key: key.changed(by) });
+                let (action, change) = (Action { process, way }, Change { components, key: key.changed(by) });
                 match is_plain {
                     true => show(action, change),
                     false => self.judge.step((state, &mut self.next), action, change, show)?,

@@ -33,7 +33,10 @@ impl Program {
     /// Puts a process at a label and gives its variables values; `stack` has its activations, the innermost first.
     pub fn restore(&self, process: &mut Process, label: &str, variables: &[(&str, Value)]) {
         let named = |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
-        process.pc = pc(label);
+        // Making a symbol takes a lock that all threads share.
+        let sections = &self.normal.archetypes[self.model.processes[process.of].archetype.index()].sections;
+        process.pc =
+            sections.iter().find(|section| section.label == label).map_or_else(|| pc(label), |own| Pc::At(own.label));
         for (id, value) in &mut process.locals {
             if let Some(new) = named(&self.model.variable(*id).name) {
                 value.clone_from(new);
@@ -43,6 +46,12 @@ impl Program {
             process.stack = frames.iter().filter_map(|frame| self.frame(frame)).collect();
             process.stack.reverse();
         }
+    }
+
+    /// Whether the label of a process is all of its [`Part::Control`].
+    #[must_use]
+    pub fn has_no_procedures(&self) -> bool {
+        self.model.procedures.is_empty()
     }
 
     fn frame(&self, record: &Value) -> Option<Frame> {
