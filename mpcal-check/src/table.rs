@@ -15,6 +15,9 @@ pub(crate) const OCCUPIED: u128 = 1;
 const SLOTS: usize = 4;
 const LOAD: usize = 3;
 
+/// From this many buckets on, a table grows by a quarter instead of by half, so that an entry takes 21 to 27 bytes.
+const LARGE: usize = 1 << 16;
+
 /// Buckets with linear probing, in the order of the keys, so growing moves everything once, front to back. All keys begin with the same
 /// `SHARED_BITS`.
 pub(crate) struct Table<const SHARED_BITS: u32 = 0> {
@@ -42,12 +45,12 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         self.len
     }
 
-    /// Makes room for more entries, and says by how many bytes the table has grown. It grows by half, so an entry takes 21 to 32.
+    /// Makes room for more entries, and says by how many bytes the table has grown.
     #[inline]
     pub(crate) fn reserve(&mut self, more: usize) -> usize {
         let (before, needed) = (self.buckets.len(), (self.len + more).div_ceil(LOAD));
         if needed > before {
-            self.grow(needed.max(before + before / 2));
+            self.grow(needed.max(before + before / if before < LARGE { 2 } else { 4 }));
         }
         (self.buckets.len() - before) * size_of::<Bucket>()
     }

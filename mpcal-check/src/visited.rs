@@ -1,6 +1,6 @@
 //! The states that were found: of each, the first 88 bits of its key and 38 bits of that of the one that it was found from.
 //!
-//! They are in a few [tables](Table), the shards, where a state takes about 26 bytes.
+//! They are in a few [tables](Table), the shards, where a state takes about 24 bytes.
 //!
 //! Where that is more than there is room for, all states go to a file, and the tables are empty again. What is found from
 //! then on may be there already, which [`Visited::settle`] finds out for all of a level at once: the file is read from

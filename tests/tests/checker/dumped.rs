@@ -13,9 +13,8 @@ use mpcal_tests::{copy_of_models, examples, files, fixtures, models, name, root,
 
 const FEW: [&str; 4] = ["procedures", "fresh_refs", "commit", "echo"];
 
-/// Configurations that are made small enough, and free of what only TLC can check.
-const SMALLER: [(&str, &str); 5] = [
-    ("PROPERTY Liveness", ""),
+/// Configurations that are made small enough.
+const SMALLER: [(&str, &str); 4] = [
     ("NumClients = 5", "NumClients = 4"),
     ("NUM_REPLICAS = 3", "NUM_REPLICAS = 2"),
     ("NUM_CLIENTS = 2", "NUM_CLIENTS = 1"),

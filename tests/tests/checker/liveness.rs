@@ -18,7 +18,10 @@ fn is_violated(tools: &Tools, directory: &Path, module: &str, property: &str) ->
     fs::write(directory.join("p.cfg"), config).expect("a file can be written");
     let said = tools.check(directory, &format!("{module}.tla"), "p.cfg");
     let holds = said.contains("No error has been found");
-    assert_ne!(holds, said.contains("Temporal properties were violated"), "{property}: {said}");
+    if said.contains("Temporal formula is a tautology") {
+        return false;
+    }
+    assert_ne!(holds, said.contains(" violated"), "{property}: {said}");
     !holds
 }
 
@@ -101,7 +104,7 @@ impl Steps {
     }
 
     /// The same in TLA+.
-    fn module(&self) -> String {
+    fn module(&self, formula: &str) -> String {
         let set = |steps: &mut dyn Iterator<Item = &(u32, u32, Vec<u16>)>| {
             let pairs: Vec<_> = steps.map(|(from, to, _)| format!("<<{from}, {to}>>")).collect();
             format!("{{{}}}", pairs.join(", "))
@@ -118,11 +121,11 @@ impl Steps {
             let states: Vec<_> = states.iter().map(u32::to_string).collect();
             text += &format!("\n{name} == s \\in {{{}}}", states.join(", "));
         }
-        text + "\nE == <>P\nAE == []<>P\nEA == <>[]P\nL == P ~> Q\n====\n"
+        text + &format!("\nF == {formula}\n====\n")
     }
 
-    /// Expects that a lasso is a behaviour of this system that is fair and violates a formula.
-    fn expect_lasso(&self, lasso: &Lasso, formula: Formula) {
+    /// Expects that a lasso is a behaviour of this system that is fair.
+    fn expect_lasso(&self, lasso: &Lasso) {
         let mut states = vec![lasso.first[0]];
         let mut taken: Vec<&[u16]> = Vec::new();
         for (action, row) in &lasso.steps {
@@ -141,55 +144,94 @@ impl Steps {
             let may = if *is_strong { !cycle.iter().any(can) } else { !cycle.iter().all(can) };
             assert!(is_taken || may, "{n} is not fair: {lasso:?} {:?}", self.steps);
         }
-        let is = |p: usize, state: &u32| self.predicates[p].contains(state);
-        assert!(match formula {
-            Formula::Eventually(p) => !states.iter().any(|state| is(p, state)),
-            Formula::AlwaysEventually(p) => !cycle.iter().any(|state| is(p, state)),
-            Formula::EventuallyAlways(p) => !cycle.iter().all(|state| is(p, state)),
-            Formula::LeadsTo(p, q) => {
-                let last = states.iter().rposition(|state| is(q, state)).map_or(0, |at| at + 1);
-                states[last..].iter().any(|state| is(p, state)) && !cycle.iter().any(|state| is(q, state))
+    }
+
+    /// Whether a formula is true of a lasso from one of its states on, by the definition.
+    fn satisfies(&self, lasso: &Lasso, formula: &Formula, at: usize) -> bool {
+        match formula {
+            Formula::Holds(p) => {
+                self.predicates[*p].contains(&at.checked_sub(1).map_or(lasso.first[0], |n| lasso.steps[n].1[0]))
             }
-        });
+            Formula::Not(inner) => !self.satisfies(lasso, inner, at),
+            Formula::All(parts) => parts.iter().all(|part| self.satisfies(lasso, part, at)),
+            Formula::Always(inner) => (at.min(lasso.back_to.unwrap_or(at))..=lasso.steps.len())
+                .all(|later| self.satisfies(lasso, inner, later)),
+        }
     }
 }
 
-/// Each of so many random systems has the verdicts of TLC, and each counterexample is one.
+/// A random formula, and the same in TLA+.
+fn random_formula(numbers: &mut Numbers, depth: usize) -> (Formula, String) {
+    if depth == 0 {
+        let p = numbers.below(2);
+        return (Formula::Holds(p), ["P", "Q"][p].to_owned());
+    }
+    let shallower = numbers.below(depth.min(2));
+    let [(f, a), (g, b)] = [depth - 1, shallower].map(|depth| random_formula(numbers, depth));
+    match numbers.below(6) {
+        0 => (!f, format!("~({a})")),
+        1 => (f.always(), format!("[]({a})")),
+        2 => (f.eventually(), format!("<>({a})")),
+        3 => (f.or(g), format!("({a}) \\/ ({b})")),
+        4 => (Formula::All(vec![f, g]), format!("({a}) /\\ ({b})")),
+        _ => (g.leads_to(f), format!("({b}) ~> ({a})")),
+    }
+}
+
+/// The usual formulas, and as many random ones.
+fn formulas(seed: u64) -> Vec<(Formula, String)> {
+    let (mut numbers, p) = (Numbers::new(!seed), || Formula::Holds(0));
+    let usual = [
+        (p().eventually(), "<>P"),
+        (p().eventually().always(), "[]<>P"),
+        (p().always().eventually(), "<>[]P"),
+        (p().leads_to(Formula::Holds(1)), "P ~> Q"),
+    ];
+    usual
+        .into_iter()
+        .flat_map(|(formula, text)| [(formula, text.to_owned()), random_formula(&mut numbers, 3)])
+        .collect()
+}
+
+/// Each of so many random systems has the verdicts of TLC. Each counterexample is one, and none refutes what is said to hold.
 #[test]
 fn random_systems_have_the_verdicts_of_tlc() {
     let tools = Tools::find("random_systems_have_the_verdicts_of_tlc");
-    let count: u64 = std::env::var("LIVENESS_SYSTEMS").ok().and_then(|n| n.parse().ok()).unwrap_or(8);
+    let count: u64 = std::env::var("LIVENESS_SYSTEMS").ok().and_then(|n| n.parse().ok()).unwrap_or(4);
     let (mut bad, mut stuttering, mut by_tlc) = (0, 0, 0);
     for seed in 1..=1000 {
-        let system = Steps::random(seed);
+        let (system, formulas) = (Steps::random(seed), formulas(seed));
         let graph = Graph::of(&system).expect("nothing is wrong with it");
-        let formulas = [
-            ("E", Formula::Eventually(0)),
-            ("AE", Formula::AlwaysEventually(0)),
-            ("EA", Formula::EventuallyAlways(0)),
-            ("L", Formula::LeadsTo(0, 1)),
-        ];
-        for (name, formula) in formulas {
-            let property = Property { name: name.into(), formula };
-            let lasso = violated(&system, &graph, &[property]).expect("predicates have values");
-            if let Some(lasso) = &lasso {
-                bad += 1;
-                stuttering += usize::from(lasso.back_to.is_none());
-                system.expect_lasso(lasso, formula);
+        let refute = |formula| {
+            violated(&system, &graph, &[Property { name: "F".into(), formula }]).expect("predicates have values")
+        };
+        let behaviours: Vec<_> =
+            formulas.iter().flat_map(|(f, _)| [f.clone(), !f.clone()]).filter_map(refute).collect();
+        behaviours.iter().for_each(|lasso| system.expect_lasso(lasso));
+        for (formula, text) in formulas {
+            let (lasso, module) = (refute(formula.clone()), system.module(&text));
+            match &lasso {
+                Some(lasso) => assert!(!system.satisfies(lasso, &formula, 0), "{lasso:?}\n{module}"),
+                None => assert!(behaviours.iter().all(|lasso| system.satisfies(lasso, &formula, 0)), "{module}"),
             }
+            bad += usize::from(lasso.is_some());
+            stuttering += usize::from(lasso.as_ref().is_some_and(|lasso| lasso.back_to.is_none()));
             if let Some(tools) = tools.as_ref().filter(|_| seed <= count) {
                 let directory = tempfile::tempdir().expect("a directory can be made");
-                fs::write(directory.path().join("M.tla"), system.module()).expect("a file can be written");
-                let expected = is_violated(tools, directory.path(), "M", name);
-                assert_eq!(lasso.is_some(), expected, "{seed}: {lasso:?}\n{}", system.module());
+                fs::write(directory.path().join("M.tla"), &module).expect("a file can be written");
+                assert_eq!(
+                    lasso.is_some(),
+                    is_violated(tools, directory.path(), "M", "F"),
+                    "{seed}: {lasso:?}\n{module}"
+                );
                 by_tlc += 1;
             }
         }
     }
     println!(
-        "{bad} of 4000 properties are violated, {stuttering} by stuttering; TLC agrees on {by_tlc} of the verdicts"
+        "{bad} of 8000 properties are violated, {stuttering} by stuttering; TLC agrees on {by_tlc} of the verdicts"
     );
-    assert!((500..3500).contains(&bad) && (100..bad).contains(&stuttering), "{bad}, {stuttering}");
+    assert!((1000..7000).contains(&bad) && (100..bad).contains(&stuttering), "{bad}, {stuttering}");
 }
 
 /// What the properties of the fixture come to, by name.

@@ -6,6 +6,7 @@ mod counter;
 mod dumped;
 mod explained;
 mod explored;
+mod extended;
 mod kit;
 mod linearizable;
 mod liveness;

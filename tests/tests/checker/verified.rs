@@ -146,10 +146,6 @@ fn the_models_of_pgo_have_the_states_that_tlc_finds() {
         let model = Path::new(&checkout).join("systems").join(system);
         let model = files(&model, "tla").into_iter().find(|path| name(path) == config).expect("it is there");
         let directory = prepare(&model);
-        // A nested `~>` is none of the properties that are supported.
-        let path = directory.path().join(format!("{config}.cfg"));
-        let text = fs::read_to_string(&path).expect("it is there").replace("PROPERTY Liveness", "");
-        fs::write(&path, text).expect("it can be written");
         assert!(compare(&tools, directory.path(), config, &format!("{config}.cfg"), PATIENCE), "{system}");
     }
 }
@@ -260,8 +256,11 @@ fn what_cannot_be_answered_is_refused() {
             1,
             "under an ACTION_CONSTRAINT",
         ),
-        ("P == x = 0 ~> (x = 1 ~> x = 2)", "SPECIFICATION Spec\nPROPERTY P", 1, "this property cannot be checked"),
-        ("P == <>(x = 1) \\/ <>(x = 2)", "SPECIFICATION Spec\nPROPERTY P", 1, "this property cannot be checked"),
+        ("P == <>[][x' > x]_x", "PROPERTY P", 1, "this property cannot be checked"),
+        ("P == {<>(x = 1)} = {}", "PROPERTY P", 1, "a temporal formula is not supported here"),
+        ("P == \\E n \\in 1..13 : <>(x = n)", "PROPERTY P", 1, "has 13 temporal operators"),
+        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(0)", "PROPERTY P", 1, "is too large"),
+        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)", "PROPERTY P", 1, "can only take constants"),
         ("P == <>(x = 2)\nC == x < 2", "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C", 1, "under a CONSTRAINT"),
         ("P == ENABLED (x' = 1)", "SPECIFICATION Spec\nINVARIANT P", 1, "`ENABLED` cannot be evaluated"),
         ("P == x' = 1", "SPECIFICATION Spec\nINVARIANT P", 1, "there is no state after this one"),

@@ -244,10 +244,8 @@ fn published_algorithms_are_verified_as_by_tlc() {
         for (root, config) in configurations(&one.path) {
             let directory = tempfile::tempdir().expect("a directory can be made");
             lay_out(&one, directory.path());
-            let model = directory.path().join(format!("ours/{}.tla", stem(&one.path)));
+            let model = directory.path().join(format!("ours/{root}.tla"));
             let original = directory.path().join(format!("original/{root}.tla"));
-            let Some(merged) = merged(&one, &original) else { continue };
-            fs::write(&model, merged).expect("a file can be written");
             let mut verdict = checkers.compare(&model, &original, &config);
             if let Verdict::Refused(_) = verdict {
                 println!("{config}: {verdict}; again without properties");
@@ -263,20 +261,6 @@ fn published_algorithms_are_verified_as_by_tlc() {
     assert!(
         3 * equal >= verdicts.len().max(1) && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Different(_)))
     );
-}
-
-/// The module with the block, and in it the definitions of the module that is checked, if that is the same or extends it.
-fn merged(published: &Published, root: &Path) -> Option<String> {
-    let own = stem(&published.path);
-    if stem(root) == own {
-        return Some(published.block.clone());
-    }
-    let text = fs::read_to_string(root).ok()?;
-    let (extended, body) = text.split_once("\nEXTENDS")?.1.split_once('\n')?;
-    let (this, others): (Vec<_>, Vec<_>) = extended.split(',').map(str::trim).partition(|module| *module == own);
-    let others: String = others.iter().flat_map(|module| [" ", module, ","]).collect();
-    let head = published.block.split("\n====").next()?.replacen("\nEXTENDS", &format!("\nEXTENDS{others}"), 1);
-    (!this.is_empty()).then(|| format!("{head}\n{body}"))
 }
 
 fn take_out_properties(config: &Path) {

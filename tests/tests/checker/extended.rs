@@ -1,0 +1,52 @@
+//! A module that extends the model is checked in its place, with nested temporal formulas and refinement.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use mpcal_tests::{copy_of_models, fixtures, text, Tools};
+
+/// The exit code of the command, and what it prints.
+fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments.split(' ')).current_dir(directory).output();
+    let output = output.expect("the command runs");
+    (output.status.code(), text(&output))
+}
+
+/// Expects a verdict of `verify`, and of TLC if it is there.
+#[track_caller]
+fn check(directory: &Path, properties: &str, holds: bool) {
+    let config = format!("SPECIFICATION Spec\nCONSTANT Top <- Three\nPROPERTIES {properties}\n");
+    fs::write(directory.join("MC.cfg"), config).expect("it can be written");
+    for command in std::iter::once("verify MC.tla").chain(Tools::find("extended").map(|_| "tlc MC.tla")) {
+        let (code, said) = mpcal(directory, command);
+        assert_eq!(
+            (code, said.contains("violated")),
+            (Some(i32::from(!holds)), !holds),
+            "{command}, {properties}: {said}"
+        );
+    }
+}
+
+fn replace(file: &Path, old: &str, new: &str) {
+    fs::write(file, fs::read_to_string(file).expect("it is there").replace(old, new)).expect("it can be written");
+}
+
+#[test]
+fn properties_have_the_verdicts_of_tlc() {
+    let directory = copy_of_models(&fixtures("extended"));
+    let module = fs::read_to_string(directory.path().join("MC.tla")).expect("it is there");
+    let named = |start| module.split_whitespace().filter(|word| word.starts_with(start)).collect::<Vec<_>>();
+    check(directory.path(), &named("Holds").join(" "), true);
+    named("Fails").iter().for_each(|name| check(directory.path(), name, false));
+}
+
+#[test]
+fn a_stale_separate_translation_is_not_what_is_checked() {
+    let directory = copy_of_models(&fixtures("extended"));
+    assert_eq!(mpcal(directory.path(), "tla climb.tla --separate System").0, Some(0));
+    replace(&directory.path().join("MC.tla"), "EXTENDS climb", "EXTENDS System");
+    check(directory.path(), "HoldsImplied", true);
+    replace(&directory.path().join("climb.tla"), "x + 1", "x + 2");
+    check(directory.path(), "HoldsImplied", false);
+}
