@@ -86,6 +86,12 @@ impl Hashed {
     }
 }
 
+/// A random number for each component.
+#[cfg(any(feature = "runtime", feature = "interpret"))]
+pub(crate) fn factor(component: u16) -> u128 {
+    xxh3_128(&component.to_le_bytes())
+}
+
 /// Stands for a number in a set of one word, which may then seem to hold others, too.
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 #[inline]

@@ -10,9 +10,8 @@
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use prefetch_index::prefetch_index;
-use xxhash_rust::xxh3::xxh3_128;
 
-use crate::key::{bit, Key};
+use crate::key::{bit, factor, Key};
 use crate::system::{Failure, Row};
 use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
@@ -120,7 +119,7 @@ struct Touched {
 impl Touched {
     fn new(components: &[u16]) -> Self {
         let bits = components.iter().fold(0, |bits, at| bits | bit(usize::from(*at)));
-        Self { components: components.iter().map(|at| (*at, xxh3_128(&at.to_le_bytes()))).collect(), bits }
+        Self { components: components.iter().map(|at| (*at, factor(*at))).collect(), bits }
     }
 
     /// The key of their values: the upper bits of a random linear combination are a universal hash (Dietzfelbinger, 1996).

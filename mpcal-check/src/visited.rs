@@ -240,7 +240,10 @@ impl Visited {
                 part.push(state);
             }
         }
-        show(part)
+        if !part.is_empty() {
+            show(part)?;
+        }
+        Ok(())
     }
 
     /// The ways to a state from an initial one, both included. It was found on one of them; there is hardly ever another, which

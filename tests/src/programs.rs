@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::OnceLock;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::root;
 
 /// The cargo that runs the tests.
-pub(crate) fn cargo() -> Command {
+fn cargo() -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // What it says of the tests is no concern of others: some crates would be compiled anew, and then again without the tests.
     let ours = |name: &str| ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| name.starts_with(start));
@@ -22,12 +22,9 @@ pub(crate) fn cargo() -> Command {
     cargo
 }
 
-/// The executables of the examples by name.
-///
-/// # Panics
-/// If they do not compile.
-pub fn executables() -> &'static BTreeMap<String, PathBuf> {
-    static BUILT: OnceLock<BTreeMap<String, PathBuf>> = OnceLock::new();
+/// What cargo says of each program of the workspace and of each library that they use, once they are built.
+fn artifacts() -> &'static [Value] {
+    static BUILT: OnceLock<Vec<Value>> = OnceLock::new();
     BUILT.get_or_init(|| {
         let mut build = cargo();
         // Of the whole workspace: so they are built with what the tests have built.
@@ -35,14 +32,29 @@ pub fn executables() -> &'static BTreeMap<String, PathBuf> {
         let output = build.current_dir(root()).stderr(Stdio::inherit()).output().expect("cargo runs");
         assert!(output.status.success(), "the examples do not compile");
         let lines = String::from_utf8(output.stdout).expect("cargo prints UTF-8");
-        let messages = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("cargo prints JSON"));
-        let executable = |message: Value| {
-            let (path, name) = (message["executable"].as_str()?, message["target"]["name"].as_str()?);
-            let is_example = root().join("examples").join(name).is_dir();
-            is_example.then(|| (name.to_owned(), PathBuf::from(path)))
-        };
-        messages.filter_map(executable).collect()
+        lines.lines().map(|line| serde_json::from_str(line).expect("cargo prints JSON")).collect()
     })
+}
+
+/// The compiled library of a crate that the examples use.
+pub(crate) fn library(name: &str) -> &'static Path {
+    let own = artifacts().iter().filter(|artifact| artifact["target"]["name"] == name);
+    let mut files = own.flat_map(|artifact| artifact["filenames"].as_array()).flatten().flat_map(Value::as_str);
+    Path::new(files.find(|file| file.ends_with(".rlib")).expect("the examples use it"))
+}
+
+/// The executables of the examples by name.
+///
+/// # Panics
+/// If they do not compile.
+pub fn executables() -> &'static BTreeMap<String, PathBuf> {
+    static FOUND: OnceLock<BTreeMap<String, PathBuf>> = OnceLock::new();
+    let executable = |artifact: &Value| {
+        let (path, name) = (artifact["executable"].as_str()?, artifact["target"]["name"].as_str()?);
+        let is_example = root().join("examples").join(name).is_dir();
+        is_example.then(|| (name.to_owned(), PathBuf::from(path)))
+    };
+    FOUND.get_or_init(|| artifacts().iter().filter_map(executable).collect())
 }
 
 /// An example, to be run with arguments.

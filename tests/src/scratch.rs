@@ -3,73 +3,58 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Output;
+use std::process::{Command, Output};
 
-use crate::programs::cargo;
-use crate::root;
+use crate::programs::library;
 
-/// A crate in the directory for temporary files of the tests.
+/// A crate in the directory for temporary files of the tests. It can use `mpcal_runtime` and `tokio`.
 #[derive(Clone, Debug)]
 pub struct Scratch {
-    name: String,
     directory: PathBuf,
-    target: PathBuf,
 }
 
 impl Scratch {
     /// A crate of that name; `temporary` is what cargo calls `CARGO_TARGET_TMPDIR`.
-    ///
-    /// # Panics
-    /// If it cannot be written.
     #[must_use]
     pub fn new(temporary: &str, name: &str) -> Self {
-        let target = Path::new(temporary).parent().expect("it is in the target directory").to_path_buf();
-        let crate_ = Self { name: name.to_owned(), directory: Path::new(temporary).join(name), target };
-        let runtime = root().join("mpcal-runtime").canonicalize().expect("the runtime is there");
-        let lock = fs::read_to_string(root().join("Cargo.lock")).expect("the workspace is locked");
-        crate_.write("Cargo.lock", &lock);
-        crate_.write(
-            "Cargo.toml",
-            &format!(
-                "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2021\"\n\n\
-                 [dependencies]\nmpcal-runtime = {{ path = {runtime:?} }}\n\
-                 tokio = {{ version = \"1.40\", features = [\"macros\", \"rt-multi-thread\", \"time\"] }}\n\n\
-                 [profile.dev]\ndebug = \"line-tables-only\"\n\n[workspace]\n"
-            ),
-        );
-        crate_
+        Self { directory: Path::new(temporary).join(name) }
     }
 
-    /// A file of the crate; one that is as it was is left alone.
+    /// Writes a file of the crate.
     ///
     /// # Panics
     /// If it cannot be written.
     pub fn write(&self, file: &str, text: &str) {
         let path = self.directory.join(file);
-        if fs::read_to_string(&path).is_ok_and(|old| old == text) {
-            return;
-        }
         fs::create_dir_all(path.parent().expect("a file is in a directory")).expect("a directory can be made");
         fs::write(path, text).expect("a file can be written");
     }
 
-    /// Runs a command of cargo over the crate.
-    ///
-    /// # Panics
-    /// If there is no cargo.
+    /// Checks `src/main.rs`.
     #[must_use]
-    pub fn cargo(&self, command: &str) -> Output {
-        cargo()
-            .args([command, "--offline", "--quiet"])
-            .current_dir(&self.directory)
-            .env("CARGO_TARGET_DIR", &self.target)
-            .output()
-            .expect("cargo runs")
+    pub fn check(&self) -> Output {
+        self.rustc("--emit=metadata")
+    }
+
+    /// Makes the [program](Self::program) of `src/main.rs`.
+    #[must_use]
+    pub fn build(&self) -> Output {
+        self.rustc("--emit=link")
+    }
+
+    /// Cargo would choose other features for a crate outside the workspace, and compile all dependencies again.
+    fn rustc(&self, emit: &str) -> Output {
+        let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+        for name in ["mpcal_runtime", "tokio"] {
+            rustc.arg(format!("--extern={name}={}", library(name).display()));
+            rustc.arg(format!("-Ldependency={}", library(name).with_file_name("").display()));
+        }
+        rustc.args(["--edition=2021", emit, "src/main.rs"]).current_dir(&self.directory).output().expect("rustc runs")
     }
 
     /// The program, once it is built.
     #[must_use]
     pub fn program(&self) -> PathBuf {
-        self.target.join("debug").join(&self.name)
+        self.directory.join("main")
     }
 }

@@ -1,9 +1,13 @@
 //! What must hold before a change lands.
 
-use anyhow::{Context, Result};
+use std::fs::{self, File};
+use std::process::Command;
+use std::{env, io};
+
+use anyhow::{ensure, Context, Result};
 use clap::ValueEnum;
 
-use crate::repository::{self, cargo, command, run};
+use crate::repository::{self, cargo, command, root, run};
 use crate::tools;
 
 /// A part of it.
@@ -23,19 +27,46 @@ pub enum Step {
     Light,
 }
 
-/// Takes the steps, or all if there are none; ends with the first that fails.
+/// Takes the steps, and ends with the first that fails; takes all if there are none.
 pub fn check(steps: &[Step]) -> Result<()> {
-    let steps = if steps.is_empty() { Step::value_variants() } else { steps };
+    if steps.is_empty() {
+        return all();
+    }
     for step in steps {
-        let value = step.to_possible_value().expect("no step is hidden");
-        let name = value.get_name();
+        let name = step.name();
         println!("\n== {name}");
         step.take().with_context(|| format!("step `{name}` has failed"))?;
     }
     Ok(())
 }
 
+/// The tests wait for an eighth of their time. The steps that only compile use it, at the lowest priority and with a target directory
+/// of their own, because tests run cargo, too.
+fn all() -> Result<()> {
+    if !cfg!(unix) {
+        return check(Step::value_variants());
+    }
+    let (behind, ahead): (Vec<_>, Vec<_>) =
+        Step::value_variants().iter().partition(|step| matches!(step, Step::Lints | Step::Docs | Step::Light));
+    let target = root().join("target/lints");
+    fs::create_dir_all(&target)?;
+    let log = File::create(target.join("log"))?;
+    let mut nice = command("nice", "-n 19");
+    nice.arg(env::current_exe()?).arg("ci").args(behind.into_iter().map(Step::name)).env("CARGO_TARGET_DIR", &target);
+    let mut child = nice.stdout(log.try_clone()?).stderr(log).spawn().context("cannot run `nice`")?;
+    let done = check(&ahead);
+    let status = child.wait()?;
+    io::copy(&mut File::open(target.join("log"))?, &mut io::stdout())?;
+    done?;
+    ensure!(status.success(), "a step beside the tests has failed");
+    Ok(())
+}
+
 impl Step {
+    fn name(self) -> String {
+        self.to_possible_value().expect("no step is hidden").get_name().to_owned()
+    }
+
     fn take(self) -> Result<()> {
         match self {
             Self::Format => run(&mut cargo("fmt --all --check")),
@@ -49,18 +80,23 @@ impl Step {
 }
 
 fn lints() -> Result<()> {
-    let mut clippy = cargo("clippy --workspace --all-targets --locked");
-    // Here the compiler runs in build scripts only: to optimize it takes longer than they do.
+    run(unoptimized("clippy --workspace --all-targets --locked").args(["--", "-D", "warnings"]))
+}
+
+/// Cargo, where the compiler runs in build scripts only: to optimize it takes longer than they do.
+fn unoptimized(arguments: &str) -> Command {
+    let mut cargo = cargo(arguments);
     for krate in ["mpcal-compiler", "mpcal-check", "mpcal-values"] {
-        clippy.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
+        cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
-    run(clippy.args(["--", "-D", "warnings"]))
+    cargo
 }
 
 fn docs() -> Result<()> {
     // Nobody reads those of programs, nor of generated code that is only there for its lints.
-    let mut doc =
-        cargo("doc --workspace --no-deps --locked --quiet --exclude mpcal-edition2021 --exclude mpcal-edition2024");
+    let mut doc = unoptimized(
+        "doc --workspace --no-deps --locked --quiet --exclude mpcal-edition2021 --exclude mpcal-edition2024",
+    );
     for example in repository::examples()?.iter().filter(|example| !example.join("src/lib.rs").is_file()) {
         doc.arg("--exclude").arg(example.file_name().context("an example has a name")?);
     }
@@ -82,7 +118,7 @@ fn tests() -> Result<()> {
 
 fn light() -> Result<()> {
     for krate in ["mpcal-build", "mpcal-build --no-default-features", "mpcal-values", "mpcal-macros"] {
-        run(&mut cargo(&format!("check --locked --package {krate}")))?;
+        run(&mut unoptimized(&format!("check --locked --package {krate}")))?;
     }
     // All at once, because they depend on each other.
     let mut package = cargo("package --quiet --no-verify --allow-dirty");

@@ -35,8 +35,11 @@ const CASES: [Case; 7] = [
     Case { name: "pgo-locksvc", module: "systems/locksvc/locksvc.tla", change: ("NumClients = 5", "NumClients = 7"), max_states: 3_000_000 },
     Case { name: "pgo-dqueue", module: "systems/dqueue/dqueue.tla", change: ("NUM_CONSUMERS = 3", "NUM_CONSUMERS = 6"), max_states: 3_000_000 },
     Case { name: "pgo-pbkvs", module: "systems/pbkvs/pbkvs.tla", change: ("", ""), max_states: 3_000_000 },
-    Case { name: "pgo-raftkvs", module: "systems/raftkvs/raftkvs.tla", change: ("", ""), max_states: 3_000_000 },
+    Case { name: "pgo-raftkvs", module: "systems/raftkvs/raftkvs.tla", change: ("", ""), max_states: 10_000_000 },
 ];
+
+/// Compiled runs are short, so the median of this many counts.
+const ROUNDS: usize = 3;
 
 /// What to measure.
 #[derive(clap::Args)]
@@ -87,7 +90,9 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
             continue;
         };
         let verify = |how: &str| verify(&compiler, &model, &format!("{how} --max-states {}", case.max_states));
-        let (one, two) = (verify("--compiled --threads 1")?, verify("--compiled --threads 2")?);
+        let round = |_| Ok((verify("--compiled --threads 1")?, verify("--compiled --threads 2")?));
+        let (ones, twos) = (0..ROUNDS).map(round).collect::<Result<(Vec<_>, Vec<_>)>>()?;
+        let (one, two) = (median(ones), median(twos));
         let (interpreted, tlc) = (verify("--threads 2")?, tlc(&compiler, &model, arguments.seconds)?);
         let mut counts: Vec<_> =
             [&one, &two, &interpreted, &tlc].iter().filter(|run| run.complete).map(|run| run.distinct).collect();
@@ -106,6 +111,11 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
         );
     }
     Ok(())
+}
+
+fn median(mut runs: Vec<Run>) -> Run {
+    runs.sort_by(|a, b| a.rate().total_cmp(&b.rate()));
+    runs.swap_remove(runs.len() / 2)
 }
 
 impl Case {

@@ -67,7 +67,7 @@ pub(super) fn evaluate(texts: &[String]) -> Vec<Result<String, String>> {
             let _ = writeln!(runs, "    run!({name});");
         }
         scratch.write("src/main.rs", &format!("{main}#[tokio::main]\nasync fn main() {{\n{runs}}}\n"));
-        let built = scratch.cargo("build");
+        let built = scratch.build();
         if built.status.success() {
             let said = text(&Command::new(scratch.program()).output().expect("the program runs"));
             for (name, value) in said.lines().filter_map(|line| line.split_once(' ')) {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use mpcal_tests::text;
 use serde_json::Value;
 
-/// Large enough that a search takes some seconds.
+/// Half a million states.
 const MODEL: &str = r#"---- MODULE long ----
 EXTENDS Naturals
 (*
@@ -49,6 +49,26 @@ fn found(command: &mut Command) -> (Option<i32>, [Value; 4]) {
     let said: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
     let length = said["behaviour"].as_array().map_or(0, Vec::len).into();
     (output.status.code(), [said["error"].clone(), said["distinct"].clone(), said["complete"].clone(), length])
+}
+
+/// Sends a signal to a search once it has written a checkpoint, and gives its exit code. It is held up most of the time, or it would
+/// end before the first one is due.
+fn interrupt(mut command: Command, checkpoint: &Path, signal: &str) -> Option<i32> {
+    let _ = fs::remove_file(checkpoint);
+    let mut child = command.spawn().expect("the command runs");
+    let id = child.id().to_string();
+    let send = |signal: &str| _ = Command::new("kill").args([signal, &id]).status().expect("`kill` runs");
+    while child.try_wait().expect("it is there").is_none() {
+        send("-STOP");
+        thread::sleep(Duration::from_millis(300));
+        let is_kept = checkpoint.exists();
+        is_kept.then_some(signal).into_iter().chain(["-CONT"]).for_each(send);
+        if is_kept {
+            break;
+        }
+        thread::sleep(Duration::from_millis(10));
+    }
+    child.wait_with_output().expect("it ends").status.code()
 }
 
 #[test]
@@ -92,22 +112,9 @@ fn goes_on(more: &[&str]) {
 
     // Ctrl-C and kill -9, when something is kept.
     for (signal, code) in [("-INT", Some(130)), ("-KILL", None)] {
-        fs::remove_file(path("kept")).expect("it is there");
-        let mut child = command(directory.path(), &[]).spawn().expect("the command runs");
-        while !path("kept").exists() && child.try_wait().expect("it is there").is_none() {
-            thread::sleep(Duration::from_millis(5));
-        }
-        if child.try_wait().expect("it is there").is_none() {
-            let killed = Command::new("kill").args([signal, &child.id().to_string()]).status();
-            assert!(killed.is_ok());
-        }
-        let ended = child.wait_with_output().expect("it ends");
-        // Where the machine is fast, it may have come to its end, and have kept nothing.
-        if !path("kept").exists() {
-            found(&mut command(directory.path(), &["--max-states", "20000"]));
-            continue;
-        }
-        assert!(ended.status.code() == code || ended.status.success(), "{signal}: {}", text(&ended));
+        // On a busy machine the signal may come too late.
+        let mut endings = (0..5).map(|_| interrupt(command(directory.path(), &[]), &path("kept"), signal));
+        assert!(endings.any(|ending| ending == code), "{signal} never ended the search");
         assert_eq!(found(&mut command(directory.path(), &["--resume"])), whole, "{signal}");
     }
 

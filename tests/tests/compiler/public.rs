@@ -356,7 +356,7 @@ fn published_algorithms_become_rust() {
         "{main}const SECONDS: u64 = {SECONDS};\n{RUN}\n#[tokio::main]\nasync fn main() {{\n{runs}    std::process::exit(0);\n}}\n"
     );
     scratch.write("src/main.rs", &main);
-    let built = scratch.cargo("build");
+    let built = scratch.build();
     println!("{} algorithms, {translated} translated, {refused} of them do not become Rust", published.len());
     assert!(built.status.success(), "{main}\n{}", mpcal_tests::text(&built));
     let ran = Command::new(scratch.program()).output().expect("the program runs");

@@ -395,7 +395,7 @@ fn whatever_a_model_calls_things_it_compiles() {
     }
     main.push_str("fn main() {}\n");
     scratch.write("src/main.rs", &main);
-    let checked = scratch.cargo("check");
+    let checked = scratch.check();
     let said = text(&checked);
     assert!(checked.status.success() && refused.is_empty(), "{refused}\n{said}");
 }

@@ -66,7 +66,7 @@ fn run(name: &str, programs: &[Program]) -> Vec<(String, String)> {
          for one in all {{ one.await.expect(\"it runs\"); }}\n    std::process::exit(0);\n}}"
     );
     scratch.write("src/main.rs", &main);
-    let built = scratch.cargo("build");
+    let built = scratch.build();
     assert!(built.status.success(), "{}", text(&built));
     let ran = Command::new(scratch.program()).output().expect("the program runs");
     let said = text(&ran);
