@@ -6,6 +6,9 @@ use std::process::Command;
 
 use mpcal_tests::{copy_of_models, fixtures, text, Tools};
 
+/// TLC 2.15 takes only constants as arguments of a temporal formula.
+const BEYOND_TLC: [&str; 3] = ["HoldsPassed", "FailsPassed", "FailsEither"];
+
 /// The exit code of the command, and what it prints.
 fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments.split(' ')).current_dir(directory).output();
@@ -18,7 +21,8 @@ fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
 fn check(directory: &Path, properties: &str, holds: bool) {
     let config = format!("SPECIFICATION Spec\nCONSTANT Top <- Three\nPROPERTIES {properties}\n");
     fs::write(directory.join("MC.cfg"), config).expect("it can be written");
-    for command in std::iter::once("verify MC.tla").chain(Tools::find("extended").map(|_| "tlc MC.tla")) {
+    let tools = Tools::find("extended").filter(|_| !BEYOND_TLC.contains(&properties));
+    for command in std::iter::once("verify MC.tla").chain(tools.map(|_| "tlc MC.tla")) {
         let (code, said) = mpcal(directory, command);
         assert_eq!(
             (code, said.contains("violated")),
@@ -37,7 +41,8 @@ fn properties_have_the_verdicts_of_tlc() {
     let directory = copy_of_models(&fixtures("extended"));
     let module = fs::read_to_string(directory.path().join("MC.tla")).expect("it is there");
     let named = |start| module.split_whitespace().filter(|word| word.starts_with(start)).collect::<Vec<_>>();
-    check(directory.path(), &named("Holds").join(" "), true);
+    let (alone, together): (Vec<_>, Vec<_>) = named("Holds").into_iter().partition(|name| BEYOND_TLC.contains(name));
+    alone.into_iter().chain([&*together.join(" ")]).for_each(|names| check(directory.path(), names, true));
     named("Fails").iter().for_each(|name| check(directory.path(), name, false));
 }
 
