@@ -1,12 +1,13 @@
 //! All states with the steps between them, in memory: what needs more than one look at a state stands on it.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use hashbrown::hash_table::Entry;
 use hashbrown::HashTable;
 
-use crate::key::Key;
+use crate::key::checksum;
+use crate::level::BLOCK;
 use crate::system::{Action, Failure, Row, System, Worker};
 
 /// The states of a system, each with a number, the initial ones first, and the steps that change the state.
@@ -60,11 +61,15 @@ impl Graph {
             graph.number(row, &mut numbers);
         }
         graph.initial = graph.len();
-        let (mut known_sets, mut found, mut rows) = (HashMap::<Vec<u16>, u32>::new(), Vec::new(), Vec::new());
-        let (mut at, mut set) = (0, Vec::new());
+        let (mut known_sets, mut found, mut rows) = (HashMap::<Vec<u16>, u32>::default(), Vec::new(), Vec::new());
+        let (mut at, mut prepared, mut set) = (0, 0, Vec::new());
         while at < graph.len() {
             if is_too_much(graph.len()) {
                 return Ok(None);
+            }
+            if at == prepared {
+                prepared = graph.len().min(at.saturating_add(BLOCK as u32));
+                worker.prepare(&(at..prepared).map(|state| graph.row(state)).collect::<Vec<_>>());
             }
             worker.steps(&graph.rows[at as usize * graph.width..][..graph.width], &mut |action, row| {
                 found.push(action);
@@ -101,7 +106,8 @@ impl Graph {
     fn number(&mut self, row: &Row, numbers: &mut HashTable<u32>) -> u32 {
         let (width, rows) = (self.width, &self.rows);
         let at = |number: &u32| &rows[*number as usize * width..][..width];
-        match numbers.entry(Key::of(row).start(), |known| at(known) == row, |known| Key::of(at(known)).start()) {
+        let hash = |row: &Row| checksum(bytemuck::cast_slice(row));
+        match numbers.entry(hash(row), |known| at(known) == row, |known| hash(at(known))) {
             Entry::Occupied(known) => *known.get(),
             Entry::Vacant(vacant) => {
                 let number = u32::try_from(rows.len() / width).expect("a graph has less than 2^32 states");

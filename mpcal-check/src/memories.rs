@@ -63,6 +63,10 @@ impl Memories {
         self.known.resize(states.len() * count, Known::NOT);
         for (n, memory) in self.of_process.iter_mut().enumerate() {
             memory.limit();
+            if let [only] = states {
+                self.known[n] = memory.find(only);
+                continue;
+            }
             let found = memory.find_all(states, &self.changed, &mut self.lookups);
             self.known.chunks_exact_mut(count).zip(found).for_each(|(known, found)| known[n] = found);
         }

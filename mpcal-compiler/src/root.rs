@@ -35,6 +35,10 @@ impl Search<'_> {
             self.model = Some(source);
             return true;
         }
+        // Its `Spec` is that of another algorithm.
+        if source.text.contains("\\* BEGIN TRANSLATION") {
+            return false;
+        }
         let mut reaches = false;
         for name in syntax::parse_module(&source, &mut Diagnostics::default()).extends {
             if !self.reaches.contains_key(&name.text) {

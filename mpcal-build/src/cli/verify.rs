@@ -19,6 +19,7 @@ use crate::Config;
 Examples:
   mpcal-build verify lock.tla                       with the constants, invariants and properties of lock.cfg
   mpcal-build verify --config small.cfg lock.tla
+  mpcal-build verify MC.tla                         a module that extends the model, with MC.cfg
   mpcal-build verify --compiled lock.tla            the generated Rust takes the steps
   mpcal-build verify --max-time 1min lock.tla       as far as a minute takes it
   mpcal-build verify --memory 8GB lock.tla          with files for the states that do not fit

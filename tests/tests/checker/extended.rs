@@ -47,6 +47,14 @@ fn properties_have_the_verdicts_of_tlc() {
 }
 
 #[test]
+fn another_algorithm_is_not_taken_for_the_model_that_it_extends() {
+    let directory = copy_of_models(&fixtures("extended"));
+    replace(&directory.path().join("MC.tla"), "Three ==", "\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nThree ==");
+    let (code, said) = mpcal(directory.path(), "verify MC.tla");
+    assert!(code == Some(1) && said.contains("error[no-block]"), "{said}");
+}
+
+#[test]
 fn a_stale_separate_translation_is_not_what_is_checked() {
     let directory = copy_of_models(&fixtures("extended"));
     assert_eq!(mpcal(directory.path(), "tla climb.tla --separate System").0, Some(0));

@@ -229,7 +229,7 @@ fn published_algorithms_have_the_states_of_their_own_translation() {
 }
 
 /// `mpcal-build verify` on our block against TLC on the module as it was published. A configuration with a property that only
-/// TLC can check, such as a refinement, is compared without its properties.
+/// TLC can check, such as a refinement with fairness, is compared without its properties.
 #[test]
 fn published_algorithms_are_verified_as_by_tlc() {
     const TEST: &str = "published_algorithms_are_verified_as_by_tlc";
@@ -247,6 +247,10 @@ fn published_algorithms_are_verified_as_by_tlc() {
             let model = directory.path().join(format!("ours/{root}.tla"));
             let original = directory.path().join(format!("original/{root}.tla"));
             let mut verdict = checkers.compare(&model, &original, &config);
+            if matches!(&verdict, Verdict::Refused(why) if why.contains("MPCal block")) {
+                println!("{config}: skipped, it only instantiates the algorithm");
+                continue;
+            }
             if let Verdict::Refused(_) = verdict {
                 println!("{config}: {verdict}; again without properties");
                 [&model, &original].into_iter().for_each(|module| take_out_properties(&module.with_file_name(&config)));
