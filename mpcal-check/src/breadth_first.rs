@@ -142,7 +142,7 @@ struct Search<'s, S> {
     excluded: AtomicU64,
     /// Whether they have not excluded some state of this level.
     has_admitted: AtomicBool,
-    /// The first state in its level in which something is wrong.
+    /// Of the states in which something is wrong, the one that was taken first.
     failure: Mutex<Option<(usize, Key, Option<Failure>)>>,
     stop: AtomicBool,
     incomplete: AtomicBool,

@@ -19,7 +19,7 @@ use crate::level::{Level, Packed};
 use crate::visited::{Found, Places, Visited};
 
 /// A search that goes on and one that it goes on from are of one version. The number is that of the form of the file.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 3");
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 4");
 
 /// What was counted, and how far a search has come.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -104,7 +104,7 @@ impl<M: Model> Worker for Sections<M> {
     }
 
     fn key(&mut self, state: &Row) -> Key {
-        self.memories.enter(state)
+        self.memories.key(state)
     }
 
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {

@@ -282,6 +282,7 @@ impl Shared {
         Seen {
             globals: self.globals.iter().zip(globals).map(|(values, number)| values.value(*number)).collect(),
             processes: self.processes.iter().zip(processes).map(|(states, number)| states.value(*number)).collect(),
+            stale: Vec::new(),
         }
     }
 
@@ -297,7 +298,7 @@ impl Shared {
     }
 
     /// A state, part by part.
-    fn components(&self, Seen { globals, processes }: &Seen<'_>) -> Vec<Component> {
+    fn components(&self, Seen { globals, processes, .. }: &Seen<'_>) -> Vec<Component> {
         let globals = self.program.globals().zip(globals);
         let globals =
             globals.map(|(name, value)| Component { name: name.to_owned(), value: Held::Value((*value).clone()) });

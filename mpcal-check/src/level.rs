@@ -192,7 +192,7 @@ impl Level {
         Ok(Some((before, block)))
     }
 
-    /// All blocks, one after the other.
+    /// All blocks, part by part.
     pub(crate) fn blocks(&mut self) -> io::Result<impl ExactSizeIterator<Item = &Block>> {
         self.close()?;
         Ok(self.parts.iter().flatten().collect::<Vec<_>>().into_iter())

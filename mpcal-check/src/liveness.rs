@@ -110,7 +110,7 @@ pub struct Lasso {
     pub back_to: Option<usize>,
 }
 
-/// How a violation ends: it stays in a region, and comes by some states again and again.
+/// How a violation ends: it stays in a region, and visits some states infinitely often.
 struct Violation {
     region: Vec<bool>,
     /// For each state, a bit for each kind of visit that it is good for.

@@ -72,20 +72,29 @@ impl Memories {
         }
     }
 
-    /// Goes to a state, and gives its key.
+    /// Goes to a state, if it is among those that are prepared.
     #[inline]
-    pub(crate) fn enter(&mut self, state: &Row) -> Key {
-        match (self.current..self.keys.len()).find(|at| self.rows[at * self.width..][..self.width] == *state) {
-            Some(at) => self.current = at,
-            None => self.prepare(&[state]),
+    fn enter(&mut self, state: &Row) -> bool {
+        let found = (self.current..self.keys.len()).find(|at| self.rows[at * self.width..][..self.width] == *state);
+        self.current = found.unwrap_or(self.current);
+        found.is_some()
+    }
+
+    /// The key of a state.
+    #[inline]
+    pub(crate) fn key(&mut self, state: &Row) -> Key {
+        match self.enter(state) {
+            true => self.keys[self.current],
+            false => self.hashed.set(state).0,
         }
-        self.keys[self.current]
     }
 
     /// Begins to go through the processes in a state. Says whether those that [`next`](Self::next) skips have all ended.
     #[inline]
     pub(crate) fn begin(&mut self, state: &Row) -> bool {
-        self.enter(state);
+        if !self.enter(state) {
+            self.prepare(&[state]);
+        }
         let known = &self.known[self.current * self.of_process.len()..][..self.of_process.len()];
         select(known.iter().map(|known| !matches!(*known, Known::BLOCKED | Known::ENDED)), &mut self.active);
         self.turn = 0;

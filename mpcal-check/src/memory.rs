@@ -326,6 +326,11 @@ impl Memory {
         let own = &mut self.by_process[process as usize];
         own.sets |= bit(set);
         own.bits |= self.sets[set].bits;
+        // Two threads may have found out the same.
+        let known = Known::of(self.places.get(key));
+        if known != Known::NOT {
+            return known;
+        }
         let known = match row {
             [GOES_ON] => Known::BLOCKED,
             [ENDED] => Known::ENDED,

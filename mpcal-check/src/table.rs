@@ -41,6 +41,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         Self { buckets: vec![Bucket::default(); count], len: 0 }
     }
 
+    #[cfg(any(test, feature = "runtime", feature = "interpret"))]
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -85,6 +86,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     }
 
     /// The entry with a key, or 0.
+    #[cfg(any(test, feature = "runtime", feature = "interpret"))]
     #[inline(always)]
     pub(crate) fn get(&self, key: u128) -> u128 {
         let (at, slot) = self.find(key);

@@ -20,7 +20,7 @@ use crate::runs::Run;
 use crate::system::select;
 use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
-/// This many threads can add states at a time.
+/// This many threads can add states at a time. A checkpoint has them shard by shard, so this is part of its format.
 const SHARDS: usize = 16;
 
 /// Less room is taken for so many bytes: files would be many and short.

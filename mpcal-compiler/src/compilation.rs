@@ -350,8 +350,9 @@ impl Compilation {
         let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
         let procedures: Vec<_> = names.copies.iter().map(|copy| copy.name).collect();
         let asked = crate::resolve::Asked { observed: &names.observed, procedures: &procedures, operators };
-        let (module, block, replaced) = (&file.module, &file.block, &self.configuration()?.replaced);
-        let mut model = crate::resolve::resolve(&self.sources, module, modules, block, replaced, Some(&asked), out);
+        let (module, block, configuration) = (&file.module, &file.block, self.configuration()?);
+        let mut model =
+            crate::resolve::resolve(&self.sources, module, modules, block, configuration, Some(&asked), out);
         // What there is to say of the block was said before.
         let normal = crate::normalize::normalize(&mut model, &mut Diagnostics::default());
         Some(Asked { model, normal, names })
@@ -402,9 +403,16 @@ impl Compilation {
             // After this: a plain body has the labels that the translator would add.
             crate::label::add(&mut file.block);
             // After this: every name is an id.
-            let replaced = &parsed.configuration.replaced;
-            let model =
-                crate::resolve::resolve(&self.sources, &file.module, &parsed.modules, &file.block, replaced, None, out);
+            let configuration = &parsed.configuration;
+            let model = crate::resolve::resolve(
+                &self.sources,
+                &file.module,
+                &parsed.modules,
+                &file.block,
+                configuration,
+                None,
+                out,
+            );
             // After this, unless there is an error: every section is well formed.
             crate::check::check(&file.block, &model, self.options.rules, out);
             Some(Resolved { file, model })

@@ -40,6 +40,11 @@ struct Named {
 
 #[cfg(feature = "interpret")]
 impl Configuration {
+    /// Whether it says `name = value`.
+    pub(crate) fn gives(&self, name: Symbol) -> bool {
+        self.given.contains_key(&name)
+    }
+
     /// What it gives, as values.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.given.iter().map(|(name, literal)| (name.to_string(), value(literal)))

@@ -17,6 +17,7 @@ mod stmt;
 use std::collections::{HashMap, HashSet};
 
 use crate::ast::{self, Block, Module, Name, ProcessKind};
+use crate::configuration::Configuration;
 use crate::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::operators;
 use crate::resolved::{
@@ -87,7 +88,7 @@ struct Resolver<'a, 'd> {
     observed: HashMap<Symbol, VariableId>,
     /// What `Termination` waits for, in a question.
     has_ended: Option<VariableId>,
-    overrides: Vec<Override>,
+    configuration: &'a Configuration,
     out: &'d mut Diagnostics,
 }
 
@@ -106,14 +107,14 @@ enum Side {
     Write,
 }
 
-/// Resolves the block; `own` is the module around it, `modules` are those that it needs. TLC is run with other
-/// operators in the places of those `replaced`. What is `asked` of the model becomes part of it.
+/// Resolves the block; `own` is the module around it, `modules` are those that it needs. The configuration may
+/// override operators. What is `asked` of the model becomes part of it.
 pub fn resolve(
     source: &Sources,
     own: &Module,
     modules: &[Module],
     block: &Block,
-    replaced: &[Override],
+    configuration: &Configuration,
     asked: Option<&Asked<'_>>,
     out: &mut Diagnostics,
 ) -> Model {
@@ -142,7 +143,7 @@ pub fn resolve(
         in_definition: false,
         observed: HashMap::new(),
         has_ended: None,
-        overrides: replaced.to_vec(),
+        configuration,
         out,
     };
     cx.env = cx.enter(own, &block.definitions);
@@ -161,7 +162,7 @@ pub fn resolve(
             cx.out.truncate(before);
         }
     }
-    let (mut pending, before) = (replaced.to_vec(), cx.out.len());
+    let (mut pending, before) = (configuration.replaced.clone(), cx.out.len());
     cx.replace_used(&mut pending);
     match asked {
         Some(asked) => {

@@ -4,10 +4,11 @@
 
 use std::collections::HashMap;
 
-use crate::ast::Module;
+use crate::ast::{Module, Unit};
 use crate::compilation::Compilation;
-use crate::diagnostic::Diagnostics;
+use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::load::{Loader, MAX_CHAIN};
+use crate::pluscal::{has_markers, TLA};
 use crate::source::{Source, Sources};
 use crate::symbol::Symbol;
 use crate::syntax;
@@ -36,7 +37,7 @@ impl Search<'_> {
             return true;
         }
         // Its `Spec` is that of another algorithm.
-        if source.text.contains("\\* BEGIN TRANSLATION") {
+        if has_markers(&source, TLA) {
             return false;
         }
         let mut reaches = false;
@@ -62,10 +63,27 @@ pub fn append(own: &mut Module, extensions: Vec<Source>, sources: &mut Sources, 
         let module = syntax::parse_module(source, out);
         merged.extend(module.name.map(|name| name.text));
         own.extends.extend(module.extends.into_iter().filter(|name| !merged.contains(&name.text)));
-        // A translation is not read, wherever it stands.
-        if !source.text.contains(Compilation::GENERATED) {
+        // A translation is not read, wherever it appears.
+        if translation_mark(source).is_none() {
+            module.units.iter().for_each(|unit| refuse_variables(unit, out));
             own.units.extend(module.units);
             own.instantiates.extend(module.instantiates);
         }
+    }
+}
+
+/// The line that marks a file as a separate translation.
+pub fn translation_mark(source: &Source) -> Option<&str> {
+    source.text.lines().find(|line| line.starts_with(Compilation::GENERATED))
+}
+
+fn refuse_variables(unit: &Unit, out: &mut Diagnostics) {
+    let Unit::Variables(names) = unit else { return };
+    for name in names {
+        let message = format!("`{}` is not a variable of the model", name.text);
+        out.push(
+            Diagnostic::error("configuration", name.span, message)
+                .help("declare it in the block, or check it with `mpcal-build tlc`"),
+        );
     }
 }

@@ -35,7 +35,9 @@ const settings = {
 writeFileSync(join(data, 'User', 'settings.json'), JSON.stringify(settings));
 
 const places = ['--user-data-dir', data, '--extensions-dir', extensions];
-execFileSync('node', [server, ...places, '--install-extension', 'mpcal.vsix'], { stdio: 'inherit' });
+for (const extension of [...process.argv.slice(2), 'mpcal.vsix']) {
+    execFileSync('node', [server, ...places, '--install-extension', extension], { stdio: 'inherit' });
+}
 const address = `127.0.0.1:${port}`;
 const code = spawn('node', [server, ...places, '--auth', 'none', '--disable-telemetry', '--disable-update-check', '--bind-addr', address, models]);
 await new Promise((listening, failed) => {

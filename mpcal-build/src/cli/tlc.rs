@@ -43,21 +43,27 @@ impl Tlc {
             return Err(report::refuse(format, Some(&self.file), "not the name of a file", None));
         };
         let tools = Tools::find(self.tlc_jar.as_deref(), format)?;
-        self.translate(config, &tools, format)?;
+        let whole = config.compilation(&self.file).map_err(|error| report::unreadable(format, &error))?;
+        self.translate(&whole, config, &tools, format)?;
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
             arguments.extend(self.configure(config.configuration.as_deref(), &tools)?);
         }
         let said = tools.check(directory(&self.file), name, &arguments)?;
         if said.text.contains("Error: ") {
-            return explain_trace::explain(&self.file, &said.text, config, format);
+            return explain_trace::explain(Path::new(&whole.sources().model().path), &said.text, config, format);
         }
         Ok(if said.success { Exit::Fine } else { Exit::Fault })
     }
 
     /// Brings the translation up to date: the module that `--separate` has written, if the file extends one.
-    fn translate(&self, config: &Config, tools: &Tools, format: MessageFormat) -> Result<(), Exit> {
-        let whole = config.compilation(&self.file).map_err(|error| report::unreadable(format, &error))?;
+    fn translate(
+        &self,
+        whole: &Compilation,
+        config: &Config,
+        tools: &Tools,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
         let model = whole.sources().model();
         // The translation must not depend on which module extends the model.
         let ask =

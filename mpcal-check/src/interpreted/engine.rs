@@ -141,8 +141,13 @@ impl Generated {
         is_wanted: impl Fn(usize) -> bool,
         Mirror { numbers, state }: &'m mut Mirror,
     ) -> Seen<'m> {
+        let mut stale = Vec::new();
         for (at, (known, number)) in numbers.iter_mut().zip(row.iter().copied()).enumerate() {
-            if *known == Some(number) || !is_wanted(self.place(shared, at)) {
+            if *known == Some(number) {
+                continue;
+            }
+            if !is_wanted(self.place(shared, at)) {
+                stale.push(self.place(shared, at));
                 continue;
             }
             *known = Some(number);
@@ -155,7 +160,7 @@ impl Generated {
                 state.globals[at] = self.machine.cell(at, number);
             }
         }
-        state.seen()
+        Seen { stale, ..state.seen() }
     }
 
     /// The variable or process that a component belongs to, as [`Judged::touched`] numbers them.

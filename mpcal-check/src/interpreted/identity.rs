@@ -43,7 +43,7 @@ impl Identity {
 
     /// Takes states for one that some permutations make of each other.
     pub(super) fn permute(&mut self, program: &Program, set: &Predicate, first: &[Process]) -> Result<(), String> {
-        let nothing = Seen { globals: Vec::new(), processes: Vec::new() };
+        let nothing = Seen::default();
         let value = program.value(set, &nothing).map_err(|fault| fault.message)?;
         let given = permutations(&value).ok_or("`SYMMETRY` is not a set of permutations of model values")?;
         for values in group(&given) {

@@ -48,7 +48,11 @@ impl State {
     }
 
     fn seen(&self) -> Seen<'_> {
-        Seen { globals: self.globals.iter().collect(), processes: self.processes.iter().map(|own| &**own).collect() }
+        Seen {
+            globals: self.globals.iter().collect(),
+            processes: self.processes.iter().map(|own| &**own).collect(),
+            stale: Vec::new(),
+        }
     }
 }
 

@@ -164,7 +164,7 @@ impl Worker for Sections {
 
     fn key(&mut self, state: &Row) -> Key {
         match self.judge.shared.identity.is_plain() {
-            true => self.memories.enter(state),
+            true => self.memories.key(state),
             false => self.judge.key(state),
         }
     }

@@ -32,25 +32,28 @@ pub(super) struct Tableau<'g> {
     all: Phase,
     /// For each state, its row in `failing`. States in which the same predicates hold share one.
     rows: Vec<u32>,
-    /// By row and phase: the `[]F` whose `F` does not hold, and [`WHOLE`] if the formula does not.
+    /// By row and phase: the `[]F` whose `F` does not hold, and for initial states [`WHOLE`] if the formula does not.
     failing: Vec<Vec<u16>>,
 }
 
 impl<'g> Tableau<'g> {
     pub(super) fn new(formula: &Formula, graph: &'g Graph, worker: &mut impl Worker) -> Result<Self, Failure> {
         let mut own = Self { graph, all: (1 << formula.operator_count()) - 1, rows: Vec::new(), failing: Vec::new() };
-        let (mut known, mut values) = (HashMap::<Vec<bool>, u32>::default(), Vec::new());
+        let (mut known, mut values) = (HashMap::<Vec<Option<bool>>, u32>::default(), Vec::new());
         let predicates = predicates(formula);
         for state in 0..graph.len() {
             values.clear();
-            for predicate in &predicates {
-                values.push(worker.holds(graph.row(state), *predicate)?);
+            values.extend(predicates.iter().map(|predicate| worker.holds(graph.row(state), *predicate).ok()));
+            if let Some(row) = known.get(&values) {
+                own.rows.push(*row);
+                continue;
             }
-            let row = known.get(&values).copied().unwrap_or_else(|| {
-                own.failing.push((0..=own.all).map(|phase| failing(formula, &values, phase)).collect());
-                *known.entry(values.clone()).or_insert(own.failing.len() as u32 - 1)
-            });
-            own.rows.push(row);
+            // Initial states come first, so none takes a row that was made for another kind.
+            let results: Vec<_> =
+                predicates.iter().map(|predicate| worker.holds(graph.row(state), *predicate)).collect();
+            let row = (0..=own.all).map(|phase| failing(formula, &results, phase, state < graph.initial()));
+            own.rows.push(*known.entry(values.clone()).or_insert(own.failing.len() as u32));
+            own.failing.push(row.collect::<Result<_, _>>().map_err(Failure::clone)?);
         }
         Ok(own)
     }
@@ -99,7 +102,7 @@ impl<'g> Tableau<'g> {
         })
     }
 
-    /// A shortest way to one of some states in the region of a phase: the first state, and steps.
+    /// A shortest path to any goal state in the region of a phase: the first state, and steps.
     pub(super) fn way(&self, last: Phase, is_goal: impl Fn(u32) -> bool) -> (u32, Vec<Edge>) {
         let is_earlier = |phase: Phase| phase & !last == 0;
         let mut queue: VecDeque<_> = self.starts().filter(|(_, phase)| is_earlier(*phase)).collect();
@@ -135,35 +138,45 @@ fn predicates(formula: &Formula) -> Vec<usize> {
     }
 }
 
-/// An entry of [`Tableau::failing`], where the [`predicates`] have these values.
-fn failing(formula: &Formula, values: &[bool], phase: Phase) -> u16 {
-    let mut cx = Evaluation { values: values.iter(), phase, bit: 1, failing: 0 };
+/// An entry of [`Tableau::failing`], where the [`predicates`] have these values. One without a value matters only where it is needed.
+fn failing<'v>(
+    formula: &Formula,
+    values: &'v [Result<bool, Failure>],
+    phase: Phase,
+    is_initial: bool,
+) -> Result<u16, &'v Failure> {
+    let mut cx = Evaluation { values: values.iter(), phase, bit: 1, failing: Ok(0) };
     let holds = cx.holds(formula);
-    cx.failing | if holds { 0 } else { WHOLE }
+    Ok(cx.failing? | if is_initial && !holds? { WHOLE } else { 0 })
 }
 
 struct Evaluation<'v> {
-    values: std::slice::Iter<'v, bool>,
+    values: std::slice::Iter<'v, Result<bool, Failure>>,
     phase: Phase,
     /// The bit of the next `[]`.
     bit: u16,
-    failing: u16,
+    failing: Result<u16, &'v Failure>,
 }
 
-impl Evaluation<'_> {
-    fn holds(&mut self, formula: &Formula) -> bool {
+impl<'v> Evaluation<'v> {
+    fn holds(&mut self, formula: &Formula) -> Result<bool, &'v Failure> {
         match formula {
-            Formula::Holds(_) => self.values.next() == Some(&true),
-            Formula::Not(inner) => !self.holds(inner),
-            // No part is skipped, because each takes its values and bits.
-            Formula::All(parts) => parts.iter().fold(true, |all, part| all & self.holds(part)),
+            Formula::Holds(_) => self.values.next().expect("each predicate has a value").as_ref().copied(),
+            Formula::Not(inner) => self.holds(inner).map(|holds| !holds),
+            Formula::All(parts) => {
+                let mut all = Ok(true);
+                // No part is skipped, because each takes its values and bits.
+                for holds in parts.iter().map(|part| self.holds(part)) {
+                    all = all.and_then(|so_far| Ok(so_far && holds?));
+                }
+                all
+            }
             Formula::Always(inner) => {
                 let bit = self.bit;
                 self.bit <<= 1;
-                if !self.holds(inner) {
-                    self.failing |= bit;
-                }
-                self.phase & bit != 0
+                let holds = self.holds(inner);
+                self.failing = self.failing.and_then(|failing| Ok(if holds? { failing } else { failing | bit }));
+                Ok(self.phase & bit != 0)
             }
         }
     }

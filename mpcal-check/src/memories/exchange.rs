@@ -1,4 +1,4 @@
-//! Threads tell each other what sections led to, so that hardly any section runs twice.
+//! Threads tell each other what sections led to, after each block of states, so that few sections run twice.
 
 use std::ops::Range;
 use std::sync::{Arc, Weak};
@@ -7,14 +7,15 @@ use parking_lot::Mutex;
 
 use crate::memory::Finding;
 
-/// How much news waits for a thread. One that has nothing to do does not listen; what it misses, it finds out for itself.
-const MOST: usize = 256;
+/// How many numbers of news wait for a thread. One that has nothing to do does not listen; what it misses, it finds out for itself.
+const MOST: usize = 1 << 20;
 
 /// All threads that explore a system.
 #[derive(Default)]
 pub(crate) struct Exchange(Mutex<Vec<Weak<Inbox>>>);
 
-type Inbox = Mutex<Vec<Arc<News>>>;
+/// News, and how many numbers they have together.
+type Inbox = Mutex<(Vec<Arc<News>>, usize)>;
 
 /// One thread's end of it.
 #[derive(Default)]
@@ -59,16 +60,17 @@ impl Member {
                 self.all.0.lock().iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, &self.inbox))
             {
                 let news = shared.get_or_insert_with(|| Arc::new(self.news.clone()));
-                let mut inbox = other.lock();
-                if inbox.len() < MOST {
-                    inbox.push(news.clone());
+                let (waiting, size) = &mut *other.lock();
+                if *size < MOST {
+                    *size += news.rows.len() + size_of_val(&news.items[..]) / size_of::<u32>();
+                    waiting.push(news.clone());
                 }
             }
             self.news.items.clear();
             self.news.touched.clear();
             self.news.rows.clear();
         }
-        std::mem::take(&mut self.inbox.lock())
+        std::mem::take(&mut *self.inbox.lock()).0
     }
 }
 

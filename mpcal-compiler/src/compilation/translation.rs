@@ -65,7 +65,7 @@ impl Compilation {
     /// The output of [`separate_tla`](Self::separate_tla), if it is among the files that were read.
     #[must_use]
     pub fn separate_file(&self) -> Option<&Source> {
-        self.sources.files().skip(1).find(|file| file.text.lines().nth(1) == Some(&self.separate_mark()))
+        self.sources.files().skip(1).find(|file| crate::root::translation_mark(file) == Some(&self.separate_mark()))
     }
 
     fn separate_mark(&self) -> String {

@@ -24,7 +24,7 @@ pub struct Asked {
     pub name: Symbol,
     /// What it has to be.
     pub role: Role,
-    /// What it says. A conjunction is several with one name.
+    /// What it says. A conjunction yields several claims with the same name.
     pub claim: Claim,
 }
 
@@ -41,7 +41,7 @@ pub enum Claim {
     Temporal(Temporal),
 }
 
-/// A temporal formula, in the operators that define all others.
+/// A temporal formula, in terms of the primitive operators.
 #[derive(Clone, Debug)]
 pub enum Temporal {
     /// `P`
@@ -75,7 +75,7 @@ pub(super) enum Meaning {
     },
 }
 
-/// Limits on one formula, which recursion or nested definitions could make endless.
+/// Limits on one formula, which recursion or nested definitions could make infinite.
 const MAX_PARTS: usize = 10_000;
 const MAX_DEPTH: usize = 300;
 
@@ -83,7 +83,7 @@ impl Program {
     /// What is asked.
     ///
     /// # Errors
-    /// If a set of values in a property cannot be evaluated, or a temporal formula stands where a value must.
+    /// If a set of values in a property cannot be evaluated, or a temporal formula appears where a value is expected.
     pub fn questions(&self) -> Result<Vec<Asked>, Fault> {
         let first = self.initial()?.into_iter().next();
         let processes = first.iter().flat_map(|state| &state.processes);
@@ -139,10 +139,17 @@ impl Unfolder<'_> {
 
     fn claims(&self, role: Role, formula: &Formula, scope: &Scope) -> Eval<Vec<Claim>> {
         let is_temporal = |e| role == Role::Property && self.is_temporal(e, scope);
+        // What the constants make true still counts as checked.
+        let claims = |formula: Temporal, e: &Expr| match formula.claims() {
+            none if none.is_empty() => {
+                vec![Claim::Always(Predicate::new(&Expr { kind: ExprKind::Bool(true), ..*e }, scope))]
+            }
+            claims => claims,
+        };
         self.part_count.set(0);
         Ok(match formula {
-            Formula::Initially(e) if is_temporal(e) => self.unfold(e, scope, 0)?.claims(),
-            Formula::Always(e) if is_temporal(e) => self.unfold(e, scope, 0)?.always().claims(),
+            Formula::Initially(e) if is_temporal(e) => claims(self.unfold(e, scope, 0)?, e),
+            Formula::Always(e) if is_temporal(e) => claims(self.unfold(e, scope, 0)?.always(), e),
             Formula::Initially(e) => vec![Claim::Initially(Predicate::new(e, scope))],
             Formula::Always(e) => vec![Claim::Always(Predicate::new(e, scope))],
             Formula::Steps(a, v) => {
@@ -216,9 +223,12 @@ impl Unfolder<'_> {
             }
             ExprKind::Let(definitions, body) => {
                 let mut scope = scope.clone();
-                definitions
-                    .iter()
-                    .try_for_each(|d| define(d.bound, &d.parameters, &d.body, scope.len(), &mut scope))?;
+                for d in definitions {
+                    match &d.parameters[..] {
+                        [] => scope = self.pass(&[d.bound], std::slice::from_ref(&d.body), &scope)?,
+                        parameters => define(d.bound, parameters, &d.body, scope.len(), &mut scope)?,
+                    }
+                }
                 inside(body, &scope)
             }
             ExprKind::Bound(name) => named(name, &[]),
@@ -247,13 +257,17 @@ impl Unfolder<'_> {
             let own = names.map(|name| Ok((*name, Meaning::Constant(run.bound_value(*name)?))));
             all.push(scope.iter().cloned().map(Ok).chain(own).collect::<Eval<_>>()?);
             Ok(ControlFlow::Continue(()))
+        })
+        .map_err(|fault| Fault {
+            message: format!("a property must quantify over a constant set here: {}", fault.message),
+            ..fault
         })?;
         Ok(all)
     }
 
-    /// A place to evaluate in where only constants have values.
+    /// A context in which only constants have values.
     fn run<'r>(&'r self, scope: &'r Scope) -> Run<'r> {
-        static NOTHING: Seen<'_> = Seen { globals: Vec::new(), processes: Vec::new() };
+        static NOTHING: Seen<'_> = Seen { globals: Vec::new(), processes: Vec::new(), stale: Vec::new() };
         let mut run = Run::of_states(self.program, &NOTHING, None);
         run.identifiers = Some(self.identifiers.clone());
         run.give(scope);

@@ -12,7 +12,7 @@ use super::explain::Recorded;
 use super::judge::{Part, Seen};
 use super::program::{nobody, Place, Process, Program};
 use super::section::{Counts, Way};
-use crate::resolved::{BoundId, Expr, ExprKind, OperatorId, Step as PathStep, VariableId};
+use crate::resolved::{BoundId, Expr, ExprKind, OperatorId, Step as PathStep, VariableId, VariableKind};
 use crate::source::Span;
 
 /// Why there is no value.
@@ -247,6 +247,12 @@ impl<'r> Run<'r> {
                 self.touched[at as usize].set(true);
                 Ok(value.clone())
             }
+            // The initial value of a variable of a procedure mentions another one.
+            Place::Own
+                if self.states.is_some() && !matches!(self.program.model.variable(id).kind, VariableKind::Ref(_)) =>
+            {
+                self.initial_value(id)
+            }
             Place::Own => {
                 let frame = self.own.stack.last().and_then(|frame| frame.locals.get(&id));
                 let found = frame.or_else(|| self.own.locals.get(&id)).cloned();
@@ -476,7 +482,7 @@ impl<'r> Run<'r> {
                 Ok(Value::Set(all.into_iter().map(|r| Value::function(r.into_iter().collect())).collect()))
             }
             ExprKind::Opaque(..) | ExprKind::Read(..) => {
-                Err("this expression is not supported by the interpreter".into())
+                Err("this expression is not supported by the interpreter; check it with `mpcal-build tlc`".into())
             }
             ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..) => {
                 Err("an operator is not a value".into())

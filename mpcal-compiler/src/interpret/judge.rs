@@ -8,19 +8,21 @@ use super::program::{Frame, Pc, Place, Process, Program, State};
 use crate::resolved::{Expr, ExprKind, Initial, Observation, Observed, VariableId};
 
 /// A state that is judged.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Seen<'s> {
     /// The values of the global variables.
     pub globals: Vec<&'s Value>,
     /// The processes.
     pub processes: Vec<&'s Process>,
+    /// The places, as in [`Judged::touched`], whose values are out of date. To look at one of them is a fault.
+    pub stale: Vec<usize>,
 }
 
 impl State {
     /// The same, to be judged.
     #[must_use]
     pub fn seen(&self) -> Seen<'_> {
-        Seen { globals: self.globals.iter().collect(), processes: self.processes.iter().collect() }
+        Seen { globals: self.globals.iter().collect(), processes: self.processes.iter().collect(), stale: Vec::new() }
     }
 }
 
@@ -57,7 +59,7 @@ impl Program {
     /// # Errors
     /// If one cannot be evaluated.
     pub fn false_assumption(&self) -> Result<Option<Fault>, Fault> {
-        let nothing = Seen { globals: Vec::new(), processes: Vec::new() };
+        let nothing = Seen::default();
         let run = Run::of_states(self, &nothing, None);
         for assume in &self.model.assumes {
             // What nothing but TLC can evaluate is for TLC.
@@ -177,6 +179,14 @@ impl<'r> Run<'r> {
         Judged { holds, touched: self.touched(), parts: self.parts.take() }
     }
 
+    fn look_at(&self, place: usize) -> Eval<()> {
+        self.touch(place);
+        match self.states.is_some_and(|(now, _)| now.stale.contains(&place)) {
+            true => Err("this value is out of date".into()),
+            false => Ok(()),
+        }
+    }
+
     fn touch_part(&self, part: Part) {
         let mut parts = self.parts.borrow_mut();
         if !parts.contains(&part) {
@@ -187,7 +197,7 @@ impl<'r> Run<'r> {
     pub(super) fn seen_global(&self, at: u16) -> Eval<&'r Value> {
         let (seen, first) = self.seen().ok_or("there is no state")?;
         let value = seen.globals.get(at as usize).ok_or("there is no state")?;
-        self.touch(first + at as usize);
+        self.look_at(first + at as usize)?;
         Ok(value)
     }
 
@@ -247,7 +257,7 @@ impl<'r> Run<'r> {
             let is_it = |(_, process): &(usize, &&Process)| has(observation, process) && process.id == *id;
             match (0..).zip(&seen.processes).find(is_it) {
                 Some((at, process)) => {
-                    self.touch(first + seen.globals.len() + at);
+                    self.look_at(first + seen.globals.len() + at)?;
                     self.touch_part(Part::Variable(variable));
                     process.locals.get(&variable).ok_or_else(|| "the process has no such variable".into())
                 }
@@ -261,7 +271,7 @@ impl<'r> Run<'r> {
 
     fn observe_one(&self, observation: Observation, at: usize, process: &Process) -> Eval<Value> {
         let (seen, first) = self.seen().ok_or("there is no state")?;
-        self.touch(first + seen.globals.len() + at);
+        self.look_at(first + seen.globals.len() + at)?;
         self.touch_part(if let Observation::OfProcess(_, id) = observation {
             Part::Variable(id)
         } else {
@@ -282,10 +292,15 @@ impl<'r> Run<'r> {
     fn of_procedure(&self, process: &Process, copy: usize, variable: VariableId) -> Eval<Value> {
         let is_own = |frame: &&Frame| self.program.copy_of(process, frame) == Some(copy);
         let frame = process.stack.iter().rev().find(is_own).and_then(|frame| frame.locals.get(&variable));
-        match (frame.or_else(|| process.left.get(&variable)), &self.program.model.variable(variable).initial) {
-            (Some(value), _) => Ok(value.clone()),
-            (None, Initial::Value(e)) => self.eval(e),
-            (None, Initial::None | Initial::Element(_)) => Ok(Value::DEFAULT_INIT),
+        frame.or_else(|| process.left.get(&variable)).cloned().map_or_else(|| self.initial_value(variable), Ok)
+    }
+
+    /// What a variable of a procedure is before any call.
+    pub(super) fn initial_value(&self, variable: VariableId) -> Eval<Value> {
+        match &self.program.model.variable(variable).initial {
+            // It counts as a call, because initial values may mention each other in a circle.
+            Initial::Value(e) => self.with_arguments(&[], &[], || self.eval(e)),
+            Initial::None | Initial::Element(_) => Ok(Value::DEFAULT_INIT),
         }
     }
 }

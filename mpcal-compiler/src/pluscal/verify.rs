@@ -6,6 +6,7 @@
 
 use crate::ast::{Block, Module, Name};
 use crate::check::{check, Rules};
+use crate::configuration::Configuration;
 use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::source::{Source, Sources, Span};
 
@@ -41,7 +42,7 @@ fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics 
         // `pcal.trans` itself writes what an assertion or a print becomes.
         own.extends.push(Name { text: "TLC".into(), span: Span::default() });
     }
-    let model = crate::resolve::resolve(sources, &own, modules, &block, &[], None, &mut out);
+    let model = crate::resolve::resolve(sources, &own, modules, &block, &Configuration::default(), None, &mut out);
     if !out.has_errors() {
         check(&block, &model, Rules { no_multiple_writes: true, plain: true }, &mut out);
     }

@@ -9,6 +9,7 @@ use super::Resolver;
 use crate::ast::{self, Module, ModuleInstance, Name, Unit};
 use crate::diagnostic::Diagnostic;
 use crate::operators::{extended_by, STANDARD_MODULES};
+use crate::pluscal::{has_markers, TLA};
 use crate::resolved::{Constant, ConstantId, OperatorId};
 use crate::source::Span;
 use crate::symbol::Symbol;
@@ -54,6 +55,8 @@ pub(super) struct Env<'a> {
     pub(super) standard: Vec<Symbol>,
     /// Where the expressions of `WITH` stand.
     outer: Option<EnvId>,
+    /// These expressions.
+    with: With<'a>,
     /// The module that this one stands in.
     enclosing: Option<EnvId>,
     /// Parameters of the instances on the way here; every definition takes them first.
@@ -86,7 +89,7 @@ impl<'a> Resolver<'a, '_> {
 
     fn build(&mut self, module: &'a Module, env: Env<'a>, with: Option<With<'a>>) -> EnvId {
         let id = EnvId(self.envs.len());
-        self.envs.push(env);
+        self.envs.push(Env { with: with.unwrap_or_default(), ..env });
         self.open.push(module);
         for extended in &module.extends {
             self.extend(id, extended, with);
@@ -296,10 +299,7 @@ impl<'a> Resolver<'a, '_> {
             env.parts.push(instance.parameters.len());
         }
         let made = self.build(module, env, Some(&instance.with));
-        // Its translation, which is not read, may declare more variables.
-        for (name, e) in &instance.with {
-            self.envs[made.0].items.entry(name.text).or_insert(Item::Substituted(e));
-        }
+        self.check_with(made, instance);
         match key {
             Some(key) => {
                 if instance.local {
@@ -314,6 +314,18 @@ impl<'a> Resolver<'a, '_> {
                     let names: Vec<_> = self.envs[made.0].items.keys().copied().collect();
                     self.envs[id.0].local.extend(names);
                 }
+            }
+        }
+    }
+
+    /// Reports what `WITH` substitutes and the module does not declare, if all of that module is known.
+    fn check_with(&mut self, made: EnvId, instance: &ModuleInstance) {
+        let Env { items, standard, .. } = &self.envs[made.0];
+        for (name, _) in instance.with.iter().filter(|(name, _)| !items.contains_key(&name.text)) {
+            let has_translation = self.source.files().skip(1).any(|file| has_markers(file, TLA));
+            if !has_translation && standard.iter().all(|module| STANDARD_MODULES.contains(&&**module)) {
+                let message = format!("module `{}` declares no `{}`", instance.module.text, name.text);
+                self.out.push(Diagnostic::error("unknown-name", name.span, message));
             }
         }
     }
@@ -351,7 +363,13 @@ impl<'a> Resolver<'a, '_> {
                 Some(Item::Imported(from)) => env = *from,
                 Some(Item::Implicit) => env = self.envs[env.0].outer?,
                 Some(item) => return Some((env, item.clone())),
-                None => env = self.envs[env.0].enclosing?,
+                // A translation, which is not read, may have declared it.
+                None if let Some((_, e)) = self.envs[env.0].with.iter().find(|(known, _)| *known.text == *name) => {
+                    return Some((env, Item::Substituted(e)));
+                }
+                None => {
+                    env = self.envs[env.0].enclosing.or(self.envs[env.0].outer.filter(|_| self.is_variable(name)))?
+                }
             }
         }
         None
@@ -360,6 +378,11 @@ impl<'a> Resolver<'a, '_> {
     /// Where what `WITH` puts in place of a constant of this module is resolved.
     pub(super) fn outer(&self, env: EnvId) -> EnvId {
         self.envs[env.0].outer.unwrap_or(env)
+    }
+
+    /// Whether the translation of the block has a variable of this name.
+    pub(super) fn is_variable(&self, name: &str) -> bool {
+        self.globals.contains_key(name) || self.observed.contains_key(name) && !matches!(name, "vars" | "ProcSet")
     }
 
     /// Whether there is an `INSTANCE` on the way to a module.

@@ -5,6 +5,7 @@ use super::{definition_key, Entry, Place, Resolver};
 use crate::ast::{self, ExprKind as A, Name};
 use crate::diagnostic::{count_of, Diagnostic};
 use crate::operators::{self, Fixity, Op, Operator};
+use crate::pluscal::{has_markers, TLA};
 use crate::resolved::{BoundId, Definition, Expr, ExprKind, LetDefinition, OperatorId};
 use crate::source::Span;
 use crate::symbol::Symbol;
@@ -31,7 +32,9 @@ impl Resolver<'_, '_> {
             Some(Entry::LetInstance(_) | Entry::Old(_)) | None => {}
         }
         let found = self.find(self.env, name);
-        if let (Some(id), None | Some((_, Item::Foreign))) = (self.observed.get(name), &found) {
+        // An instance shares the variables of the translation, but has its own `vars` and `ProcSet`.
+        let observed = self.observed.get(name).filter(|_| self.is_variable(name) || !self.is_instantiated(self.env));
+        if let (Some(id), None | Some((_, Item::Foreign))) = (observed, &found) {
             return ExprKind::Variable(*id);
         }
         if let Some((env, item)) = found {
@@ -315,6 +318,9 @@ impl Resolver<'_, '_> {
                 .help(format!("add a parameter `ref {name}` to the archetype and pass the variable"));
         } else if let Some(op) = operators::call(name) {
             diagnostic = self.should_extend(diagnostic, op.module);
+        } else if self.is_instantiated(self.env) && has_markers(self.source.file(span), TLA) {
+            diagnostic =
+                diagnostic.because("it may be defined in the translation of this module, which only TLC reads");
         } else if let Some(module) = self.missing_module_here() {
             diagnostic = diagnostic.because(format!("it may be defined in module `{module}`, which was not found"));
         } else {
@@ -384,9 +390,16 @@ impl Resolver<'_, '_> {
         let placeholder = self.node(ExprKind::DefaultInit, d.span);
         let span = d.name.span;
         self.model.operators.push(Definition { name, parts, parameters, body: placeholder, recursive, span });
-        let body = match d.parameters.len() {
-            0 if is_outside(&d.body) => self.node(ExprKind::ModelValue(d.name.text), d.body.span),
-            _ => self.definition_body(d),
+        let body = match self.home_of_overridden(d).filter(|home| *home != env && !self.is_instantiated(*home)) {
+            Some(home) => {
+                let own = self.model.operators[id.index()].parameters[inherited.len()..].to_vec();
+                let call = ExprKind::Call(self.use_definition(home, key), self.operands(own, span));
+                self.node(call, span)
+            }
+            None if d.parameters.is_empty() && is_outside(&d.body) => {
+                self.node(ExprKind::ModelValue(d.name.text), d.body.span)
+            }
+            None => self.definition_body(d),
         };
         self.model.operators[id.index()].recursive |=
             body.any(&mut |e| matches!(e.kind, ExprKind::Call(c, _) if c == id));

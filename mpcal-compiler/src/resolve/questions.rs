@@ -103,7 +103,7 @@ impl<'a> Resolver<'a, '_> {
 
     fn question(&mut self, role: Role, name: &Symbol, at: Span) -> Vec<Clause> {
         let Some((env, d)) = self.asked_for(name, at) else { return Vec::new() };
-        if role != Role::Property {
+        if role != Role::Property || self.configuration.gives(*name) {
             let operator = self.use_definition(env, name);
             let holds = self.node(ExprKind::Call(operator, Vec::new()), d.name.span);
             let formula =
@@ -151,11 +151,14 @@ impl<'a> Resolver<'a, '_> {
             A::Apply(name, arguments) if self.is_definition(&name.text) => {
                 self.named(e, self.env, &name.text, arguments, parts)
             }
-            _ => {
-                let formula = Formula::Initially(self.expr(e));
-                self.clause(e, formula, parts);
-            }
+            _ => self.whole(e, parts),
         }
+    }
+
+    /// A conjunct that is not split further.
+    fn whole(&mut self, e: &ast::Expr, parts: &mut Parts) {
+        let formula = Formula::Initially(self.expr(e));
+        self.clause(e, formula, parts);
     }
 
     fn always(&mut self, e: &'a ast::Expr, parts: &mut Parts) {
@@ -171,7 +174,7 @@ impl<'a> Resolver<'a, '_> {
         self.clause(e, formula, parts);
     }
 
-    /// Adds a formula, unless it speaks of steps where it may not.
+    /// Adds a formula, unless it contains an action where none is allowed.
     fn clause(&mut self, e: &ast::Expr, mut formula: Formula, parts: &mut Parts) {
         let is_step = matches!(formula, Formula::Steps(..));
         let speaks_of_more = |kind: &ExprKind| match kind {
@@ -180,7 +183,7 @@ impl<'a> Resolver<'a, '_> {
             _ => is_step && kind.is_temporal(),
         };
         if formula.exprs_mut().into_iter().any(|p| p.any(&mut |e| speaks_of_more(&e.kind))) {
-            return self.refuse(e, "steps can only be mentioned as `[][A]_v`, in a conjunct of the whole property");
+            return self.refuse(e, "actions are supported only as a top-level conjunct `[][A]_v`");
         }
         parts.clauses.push(Clause { given: parts.given.clone(), formula });
     }
@@ -206,12 +209,19 @@ impl<'a> Resolver<'a, '_> {
     /// A definition of a module, with arguments: what it says.
     fn named(&mut self, e: &ast::Expr, env: EnvId, name: &Symbol, arguments: &[ast::Expr], parts: &mut Parts) {
         let found = self.find_overridden(env, *name);
-        let Some((env, Item::Definition(d, _))) = found.filter(|_| parts.depth < MAX_DEPTH) else {
-            return self.refuse(e, "no definition of a property has this name");
+        let takes_values = |d: &ast::Definition| {
+            d.parameters.len() == arguments.len() && d.parameters.iter().all(|(_, arity)| *arity == 0)
         };
-        if d.parameters.len() != arguments.len() || d.parameters.iter().any(|(_, arity)| *arity > 0) {
-            return self.refuse(e, "it takes other arguments");
-        }
+        let (env, d) = match found {
+            Some((env, Item::Definition(d, _))) if parts.depth < MAX_DEPTH && takes_values(d) => (env, d),
+            _ if self.find(env, name).is_none() => {
+                return self.refuse(
+                    e,
+                    "the module does not define this, except perhaps in a translation, which only TLC reads",
+                );
+            }
+            _ => return self.whole(e, parts),
+        };
         let arguments = self.exprs(arguments);
         let (count, place) = (parts.given.len(), self.enter_module(env));
         for ((parameter, _), argument) in d.parameters.iter().zip(arguments) {

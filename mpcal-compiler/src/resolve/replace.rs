@@ -2,6 +2,7 @@
 
 use super::modules::{EnvId, Item};
 use super::{definition_key, Resolver};
+use crate::ast;
 use crate::diagnostic::Diagnostic;
 use crate::operators::{self, Fixity};
 use crate::resolved::ExprKind;
@@ -67,15 +68,24 @@ impl<'a> Resolver<'a, '_> {
 
     /// The name of the definition that stands for a temporal formula, which is taken apart instead of being called.
     pub(super) fn overridden(&self, name: Symbol) -> Symbol {
-        self.overrides.iter().find(|one| one.name == name).map_or(name, |one| one.by)
+        self.configuration.replaced.iter().find(|one| one.name == name).map_or(name, |one| one.by)
     }
 
-    /// What such a name of a module stands for. A configuration reaches only what the model's own module sees by that name.
+    /// Where the model's own module has a definition, if the configuration overrides it. That also reaches the copies in instances.
+    pub(super) fn home_of_overridden(&self, d: &ast::Definition) -> Option<EnvId> {
+        let name = d.name.text;
+        let (home, Item::Definition(own, _)) = self.find(EnvId::OWN, &name)? else { return None };
+        (std::ptr::eq(own, d) && (self.overridden(name) != name || self.configuration.gives(name))).then_some(home)
+    }
+
+    /// The definition that a name of a module stands for after overrides; none if the configuration gives it a value.
     pub(super) fn find_overridden(&self, env: EnvId, name: Symbol) -> Option<(EnvId, Item<'a>)> {
-        let found = self.find(env, &name)?;
-        match self.find(EnvId::OWN, &name) {
-            Some((home, _)) if home == found.0 => self.find(EnvId::OWN, &self.overridden(name)),
-            _ => Some(found),
+        match self.find(env, &name)? {
+            (_, Item::Definition(d, _)) if self.home_of_overridden(d).is_some() => {
+                let by = self.overridden(name);
+                self.find(EnvId::OWN, &by).filter(|_| !self.configuration.gives(by))
+            }
+            found => Some(found),
         }
     }
 }

@@ -11,7 +11,7 @@ use mpcal_tests::checkers::Checkers;
 use mpcal_tests::twice::Verdict;
 use mpcal_tests::{copy_of_models, examples, files, fixtures, models, name, root, text, Tools};
 
-const FEW: [&str; 4] = ["procedures", "fresh_refs", "commit", "echo"];
+const FEW: [&str; 5] = ["procedures", "no_value", "fresh_refs", "commit", "echo"];
 
 /// Configurations that are made small enough.
 const SMALLER: [(&str, &str); 4] = [

@@ -19,7 +19,7 @@ fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
 /// Expects a verdict of `verify`, and of TLC if it is there.
 #[track_caller]
 fn check(directory: &Path, properties: &str, holds: bool) {
-    let config = format!("SPECIFICATION Spec\nCONSTANT Top <- Three\nPROPERTIES {properties}\n");
+    let config = format!("SPECIFICATION Spec\nCONSTANT Top <- Three Bound = 2\nPROPERTIES {properties}\n");
     fs::write(directory.join("MC.cfg"), config).expect("it can be written");
     let tools = Tools::find("extended").filter(|_| !BEYOND_TLC.contains(&properties));
     for command in std::iter::once("verify MC.tla").chain(tools.map(|_| "tlc MC.tla")) {
@@ -46,12 +46,23 @@ fn properties_have_the_verdicts_of_tlc() {
     named("Fails").iter().for_each(|name| check(directory.path(), name, false));
 }
 
+/// Each of these would otherwise pass, as a check of something else.
 #[test]
-fn another_algorithm_is_not_taken_for_the_model_that_it_extends() {
-    let directory = copy_of_models(&fixtures("extended"));
-    replace(&directory.path().join("MC.tla"), "Three ==", "\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nThree ==");
-    let (code, said) = mpcal(directory.path(), "verify MC.tla");
-    assert!(code == Some(1) && said.contains("error[no-block]"), "{said}");
+fn what_would_be_misread_is_reported() {
+    for (units, expected) in [
+        ("\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nP == TRUE", "error[no-block]"),
+        ("VARIABLE y\nP == TRUE", "`y` is not a variable of the model"),
+        ("I == INSTANCE translated\nP == I!HasFirst", "`ProcSet` is not known here"),
+        ("I == INSTANCE bounds WITH y <- 1\nP == TRUE", "module `bounds` declares no `y`"),
+        ("Given == <>(x = 3)\nP == Given", "P is violated"),
+    ] {
+        let directory = copy_of_models(&fixtures("extended"));
+        let write = |file, text: &str| fs::write(directory.path().join(file), text).expect("it can be written");
+        write("MC.tla", &format!("---- MODULE MC ----\nEXTENDS climb\n{units}\n====\n"));
+        write("MC.cfg", "CONSTANTS Top = 3 Given = FALSE\nPROPERTY P\n");
+        let (code, said) = mpcal(directory.path(), "verify MC.tla");
+        assert!(code == Some(1) && said.contains(expected), "{units}: {said}");
+    }
 }
 
 #[test]
