@@ -40,11 +40,6 @@ struct Named {
 
 #[cfg(feature = "interpret")]
 impl Configuration {
-    /// Whether it says `name = value`.
-    pub(crate) fn gives(&self, name: Symbol) -> bool {
-        self.given.contains_key(&name)
-    }
-
     /// What it gives, as values.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.given.iter().map(|(name, literal)| (name.to_string(), value(literal)))
@@ -103,6 +98,11 @@ const SECTIONS: &[&str] = &[
 ];
 
 impl Configuration {
+    /// Whether it says `name = value`.
+    pub(crate) fn gives(&self, name: Symbol) -> bool {
+        self.given.contains_key(&name)
+    }
+
     /// What it asks of a model: the operators, and where it names them. What only TLC can answer is an error, and so is
     /// what could not be read: it may ask for more.
     pub(crate) fn questions(&self, out: &mut Diagnostics) -> Vec<(Role, Symbol, Span)> {

@@ -55,6 +55,7 @@ fn each_dependency_has_one_door() {
             &[
                 "mpcal-check/src/simulation.rs",
                 "mpcal-check/src/simulation/",
+                "mpcal-check/src/table.rs",
                 "mpcal-check/src/walks.rs",
                 "mpcal-check/src/kit/case.rs",
                 "mpcal-check/src/compiled/environment.rs",
