@@ -11,12 +11,14 @@ use parking_lot::Mutex;
 
 use crate::checkpoint::{self, Counts};
 use crate::dump::Dump;
+use crate::expansion::Expansion;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
 use crate::limits::{Limits, Progress, Watch};
 use crate::search::{Error, Keep, Search as Options};
-use crate::system::{Action, Change, Failure, Row, Standing, System, Worker};
-use crate::visited::{Found, Places, Visited};
+use crate::sieve::Sieve;
+use crate::system::{Action, Failure, Row, Standing, System, Worker};
+use crate::visited::{Found, Visited};
 
 /// The stack of a thread, in bytes: of memory, only what is used.
 const STACK: usize = 128 << 20;
@@ -53,69 +55,6 @@ pub struct Counterexample {
 
 /// A first state, and steps with the states that they lead to.
 type Taken = (Vec<u32>, Vec<(Action, Vec<u32>)>);
-
-/// What one thread has found and not yet told the others.
-struct Batch {
-    /// How many steps were taken.
-    steps: u64,
-    found: Vec<Found>,
-    /// Keys of states that were found before, each at a place that it says itself: many states are found again soon, and need
-    /// not be looked up then.
-    recent: Vec<u128>,
-    /// For each, the state of the block that it was found from, and where what it changes ends.
-    from: Vec<(u32, u32)>,
-    changes: Vec<[u32; 2]>,
-    places: Places,
-    new: Vec<u32>,
-}
-
-/// How many states are recent: what is known of them stays in the processor.
-const RECENT: usize = 1 << 13;
-
-impl Default for Batch {
-    fn default() -> Self {
-        Self {
-            steps: 0,
-            found: Vec::new(),
-            recent: vec![0; RECENT],
-            from: Vec::new(),
-            changes: Vec::new(),
-            places: Places::default(),
-            new: Vec::new(),
-        }
-    }
-}
-
-impl Batch {
-    #[inline(always)]
-    fn push(&mut self, at: usize, from: Key, change: Change<'_>) {
-        let key = change.key.bits();
-        self.steps += 1;
-        let recent = &mut self.recent[change.key.start() as usize % RECENT];
-        if change.components.is_empty() | (*recent == key) {
-            return;
-        }
-        *recent = key;
-        self.found.push(Found::new(change.key, Some(from)));
-        // Too few to be worth a call to `memcpy`.
-        change.components.iter().for_each(|change| self.changes.push(*change));
-        self.from.push((at as u32, self.changes.len() as u32));
-    }
-
-    /// Adds the states that are new to the next level.
-    fn keep(&mut self, visited: &Visited, states: &[&Row], next: &mut Level) -> io::Result<()> {
-        visited.add(&self.found, &mut self.places, &mut self.new);
-        for n in self.new.iter().map(|n| *n as usize) {
-            let (at, end) = self.from[n];
-            let begin = n.checked_sub(1).map_or(0, |before| self.from[before].1);
-            next.push(states[at as usize], &self.changes[begin as usize..end as usize])?;
-        }
-        self.found.clear();
-        self.from.clear();
-        self.changes.clear();
-        Ok(())
-    }
-}
 
 /// What is left of a level that is explored, and what that has led to.
 struct Frontier {
@@ -321,8 +260,7 @@ where
         let width = self.system.width();
         let found: Vec<_> = rows.chunks(width).map(|row| Found::new(worker.key(row), None)).collect();
         self.generated.fetch_add(found.len() as u64, Ordering::Relaxed);
-        let mut new = Vec::new();
-        self.visited.add(&found, &mut Places::default(), &mut new);
+        let new = self.visited.add_all(&found);
         new.into_iter().try_for_each(|at| level.push(&rows[at as usize * width..][..width], &[]))
     }
 
@@ -362,41 +300,23 @@ where
         worker: &mut S::Worker,
         next: &mut Level,
     ) -> io::Result<()> {
-        let (width, mut batch, mut unpacked) = (self.system.width(), Batch::default(), Vec::new());
+        let (width, mut unpacked) = (self.system.width(), Vec::new());
+        let (mut room, mut sieve) = (Expansion::default(), Sieve::default());
         // What is taken is explored: a search that is resumed begins with what is not.
         while !self.has_to_pause() {
             let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };
             block.unpack(width, &mut unpacked)?;
-            let states: Vec<&Row> = unpacked.chunks_exact(width).collect();
-            worker.prepare(&states);
-            let (mut stutters, mut excluded, mut doubles) = (0, 0, 0);
-            for (at, row) in states.iter().copied().enumerate() {
-                let before = batch.steps;
-                let key = worker.key(row);
-                if self.visited.is_double(key) {
-                    doubles += 1;
-                    continue;
-                }
-                let standing = worker.changes(row, key, &mut |_, change| batch.push(at, key, change));
-                let is_stuck = batch.steps == before;
-                if let Some(dump) = self.dump.as_ref().filter(|_| standing != Ok(Standing::Excluded)) {
-                    dump.lock().push(&worker.variables(row));
-                }
-                match standing {
-                    Ok(Standing::Excluded) => excluded += 1,
-                    // As in a translation: where all have ended, a step changes nothing.
-                    Ok(Standing::MayEnd) if is_stuck => stutters += 1,
-                    Ok(Standing::Idles) => stutters += 1,
-                    Ok(_) if !is_stuck || !self.limits.deadlock => {}
-                    Ok(_) => self.fail(from + at, key, None),
-                    Err(failure) => self.fail(from + at, key, Some(failure)),
-                }
+            let mut states: Vec<&Row> = unpacked.chunks_exact(width).collect();
+            if self.visited.has_doubles() {
+                states.retain(|state| !self.visited.is_double(worker.key(state)));
             }
-            self.generated.fetch_add(std::mem::take(&mut batch.steps) + stutters, Ordering::Relaxed);
-            self.excluded.fetch_add(excluded, Ordering::Relaxed);
-            self.has_admitted.fetch_or(excluded + doubles < states.len() as u64, Ordering::Relaxed);
-            batch.keep(&self.visited, &states, next)?;
+            sieve.keep(&states, worker.expand(&states, &mut room), &self.visited, next)?;
+            self.count(from, &room);
+            if let Some(dump) = &self.dump {
+                let admitted = states.iter().zip(&room.standings).filter(|(_, (is, _))| *is != Ok(Standing::Excluded));
+                admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
+            }
             if self.has_too_many() {
                 self.has_many.store(true, Ordering::Relaxed);
             }
@@ -407,6 +327,24 @@ where
             self.progress(left as u64);
         }
         Ok(())
+    }
+
+    /// Counts the steps from a block, and notes what is wrong. `from` states of its level were taken before it.
+    fn count(&self, from: usize, expansion: &Expansion) {
+        let (mut generated, mut excluded) = (expansion.steps.as_slice().len() as u64, 0);
+        for (at, (key, standing)) in (from..).zip(expansion.keys.iter().zip(&expansion.standings)) {
+            match standing {
+                (Ok(Standing::Excluded), _) => excluded += 1,
+                // As in a translation: where all have ended, a step changes nothing.
+                (Ok(Standing::MayEnd), 0) | (Ok(Standing::Idles), _) => generated += 1,
+                (Ok(_), 0) if self.limits.deadlock => self.fail(at, *key, None),
+                (Ok(_), _) => {}
+                (Err(failure), _) => self.fail(at, *key, Some(failure.clone())),
+            }
+        }
+        self.generated.fetch_add(generated, Ordering::Relaxed);
+        self.excluded.fetch_add(excluded, Ordering::Relaxed);
+        self.has_admitted.fetch_or(excluded < expansion.keys.len() as u64, Ordering::Relaxed);
     }
 
     /// Keeps what is known in a file.
@@ -515,14 +453,10 @@ where
         let first = initial.find(|row| way.first().is_some_and(|first| is(first, worker.key(row))))?.to_vec();
         let (mut at, mut steps) = (first.clone(), Vec::new());
         for next in way.iter().skip(1) {
-            let (mut found, from) = (None, worker.key(&at));
+            let mut all = Vec::new();
             // What is wrong with the last state says nothing about the way there.
-            let _ = worker.changes(&at, from, &mut |action, change| {
-                if found.is_none() && is(next, change.key) {
-                    found = Some((action, change.of(&at)));
-                }
-            });
-            let Some(step) = found else { break };
+            let _ = worker.steps(&at, &mut |action, state| all.push((action, state.to_vec())));
+            let Some(step) = all.into_iter().find(|(_, state)| is(next, worker.key(state))) else { break };
             at.clone_from(&step.1);
             steps.push(step);
         }

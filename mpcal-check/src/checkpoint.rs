@@ -16,10 +16,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::key::checksum;
 use crate::level::{Level, Packed};
-use crate::visited::{Found, Places, Visited};
+use crate::visited::{Found, Visited};
 
 /// A search that goes on and one that it goes on from are of one version. The number is that of the form of the file.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 4");
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 5");
 
 /// What was counted, and how far a search has come.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -90,10 +90,9 @@ pub(crate) fn load(
         }
     }
     visited.leave_out([input.numbers()?, input.numbers()?]);
-    let (mut places, mut new) = (Places::default(), Vec::new());
     while input.left > 0 {
         let states: Vec<_> = input.numbers()?.into_iter().map(Found::kept).collect();
-        visited.add(&states, &mut places, &mut new);
+        visited.add_all(&states);
         if visited.is_full() {
             visited.spill()?;
         }

@@ -2,8 +2,7 @@
 
 use mpcal_values::{EvalError, Value};
 
-use crate::memory::Outcomes;
-use crate::system::Row;
+use crate::memories::Runner;
 
 /// The code that is generated from a model, with values for its constants.
 pub struct Code {
@@ -23,10 +22,7 @@ impl Code {
 }
 
 /// Runs the code in one thread. Numbers stand for the same values in all threads.
-pub(crate) trait Machine: Send {
-    /// Runs every path of a process from a state: the variables that it touched, and what that came to.
-    fn run(&mut self, process: usize, state: &Row) -> (Vec<u16>, Outcomes);
-
+pub(crate) trait Machine: Runner + Send {
     /// The value of a cell that has a number.
     fn cell(&self, cell: usize, number: u32) -> Value;
 

@@ -15,12 +15,9 @@ use mpcal_runtime::value::EvalError;
 use mpcal_runtime::{self as model, initial_states, Model, Outcome};
 
 use self::component::{Components, Tables};
-use crate::key::Key;
-use crate::memories::{Exchange, Memories};
-use crate::memory::{Outcomes, Way};
-use crate::system::{
-    fairness_of, steps_by_changes, Action, Change, Component, Failure, Fairness, Row, Standing, System, Worker,
-};
+use crate::expansion::{Expanded, Expansion};
+use crate::memories::{Exchange, Memories, Outcomes, Runner, Way};
+use crate::system::{fairness_of, Action, Component, Failure, Fairness, Row, Standing, System, Worker};
 
 /// Something that is true in a state or not.
 pub(crate) type Predicate<S> = (Arc<str>, Box<dyn Fn(&S) -> Result<bool, EvalError> + Send + Sync>);
@@ -99,33 +96,23 @@ pub struct Sections<M: Model> {
 }
 
 impl<M: Model> Worker for Sections<M> {
-    fn prepare(&mut self, states: &[&Row]) {
-        self.memories.prepare(states);
-    }
-
-    fn key(&mut self, state: &Row) -> Key {
-        self.memories.key(state)
-    }
-
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
-        steps_by_changes(self, state, show)
+        self.check(state)?;
+        self.memories.steps(state, &mut self.components, |_, action, next| {
+            show(action, next);
+            Ok(())
+        })
     }
 
-    fn changes(
-        &mut self,
-        state: &Row,
-        key: Key,
-        show: &mut impl FnMut(Action, Change<'_>),
-    ) -> Result<Standing, Failure> {
-        self.check(state)?;
-        let mut may_end = self.memories.begin(state);
-        while let Some((process, known)) = self.memories.next(|n| self.components.run(n, state)) {
-            for (way, (components, by)) in (0u32..).zip(known.ways) {
-                show(Action { process, way }, Change { components, key: key.changed(by) });
-            }
-            may_end &= known.has_ended.map_err(Failure::clone)?;
+    fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
+        self.memories.prepare(states, room);
+        for state in states {
+            room.push(|from, steps| {
+                self.check(state)?;
+                self.memories.list(from, state, &mut self.components, steps)
+            });
         }
-        Ok(if may_end { Standing::MayEnd } else { Standing::Goes })
+        (room, self.memories.effects())
     }
 
     fn holds(&mut self, state: &Row, predicate: usize) -> Result<bool, Failure> {
@@ -159,10 +146,9 @@ impl<M: Model> Worker for Sections<M> {
 
     fn taken(&self) -> Vec<(String, String, u64)> {
         let mut found = Vec::new();
-        for (process, memory) in self.components.processes.iter().zip(self.memories.of_process()) {
-            let taken = memory.taken();
+        for (n, process) in self.components.processes.iter().enumerate() {
             found.extend(process.labels().iter().map(|label| (process.archetype(), (*label).to_owned(), 0)));
-            let taken = taken.filter(|(_, count)| *count > 0);
+            let taken = self.memories.taken(n);
             found.extend(taken.map(|(state, count)| (process.archetype(), process.label_of(state).to_owned(), count)));
         }
         found
@@ -192,8 +178,9 @@ impl Components {
     fn fairness(&self) -> Vec<Fairness> {
         fairness_of(self.processes.iter().map(|process| process.name()), self.is_fair)
     }
+}
 
-    /// Runs every path of a process from a state: the variables that it touched, and what that came to.
+impl Runner for Components {
     fn run(&mut self, n: usize, state: &Row) -> (Vec<u16>, Outcomes) {
         self.load(state);
         let variables = self.variables.len();

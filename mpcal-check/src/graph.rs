@@ -7,7 +7,6 @@ use hashbrown::hash_table::Entry;
 use hashbrown::HashTable;
 
 use crate::key::checksum;
-use crate::level::BLOCK;
 use crate::system::{Action, Failure, Row, System, Worker};
 
 /// The states of a system, each with a number, the initial ones first, and the steps that change the state.
@@ -62,14 +61,10 @@ impl Graph {
         }
         graph.initial = graph.len();
         let (mut known_sets, mut found, mut rows) = (HashMap::<Vec<u16>, u32>::default(), Vec::new(), Vec::new());
-        let (mut at, mut prepared, mut set) = (0, 0, Vec::new());
+        let (mut at, mut set) = (0, Vec::new());
         while at < graph.len() {
             if is_too_much(graph.len()) {
                 return Ok(None);
-            }
-            if at == prepared {
-                prepared = graph.len().min(at.saturating_add(BLOCK as u32));
-                worker.prepare(&(at..prepared).map(|state| graph.row(state)).collect::<Vec<_>>());
             }
             worker.steps(&graph.rows[at as usize * graph.width..][..graph.width], &mut |action, row| {
                 found.push(action);

@@ -20,6 +20,7 @@ use mpcal_compiler::interpret::{self, Asked, Claim, Fault, Predicate, Process, P
 use mpcal_compiler::{Compilation, Sources, Span};
 use mpcal_values::{EvalError, Value};
 
+use self::answers::Pool;
 use self::engine::Engine;
 use self::identity::Identity;
 use self::sections::Sections;
@@ -27,8 +28,7 @@ use crate::code::Code;
 use crate::interner::Interner;
 use crate::limits::Progress;
 use crate::liveness::{Formula, Property};
-use crate::memories::Exchange;
-use crate::memory::{Outcomes, Way};
+use crate::memories::{Exchange, Outcomes, Way};
 use crate::report::Report;
 use crate::search::{check, Error, Search};
 use crate::system::{fairness_of, Component, Failure, Fairness, Held, Row, System};
@@ -62,6 +62,7 @@ struct Shared {
     first: Vec<Process>,
     /// All that is judged.
     tests: Vec<Test>,
+    pool: Pool,
     invariants: Vec<usize>,
     /// What has to be true of first states.
     initially: Vec<usize>,
@@ -155,6 +156,7 @@ impl Interpreted {
             alias: None,
             first,
             tests: Vec::new(),
+            pool: Pool::default(),
             invariants: Vec::new(),
             initially: Vec::new(),
             constraints: Vec::new(),

@@ -31,6 +31,11 @@ impl Key {
         Self(self.0.wrapping_add(by.0))
     }
 
+    /// The change that leads to another key, as far as the 96 bits of a state go.
+    pub(crate) fn distance_to(self, other: Self) -> Self {
+        Self((other.0 >> 32).wrapping_sub(self.0 >> 32) << 32)
+    }
+
     /// A hash for a table. The lowest bits of the key of a state would not do: they are zero.
     #[inline]
     pub(crate) fn start(self) -> u64 {
@@ -42,48 +47,42 @@ impl Key {
         self.0
     }
 
-    #[cfg(any(feature = "runtime", feature = "interpret"))]
+    /// The key of a state, or a change of it, with a number in the bits that it leaves free.
     #[inline]
-    pub(crate) fn words(self) -> [u32; 3] {
-        [(self.0 >> 96) as u32, (self.0 >> 64) as u32, (self.0 >> 32) as u32]
+    pub(crate) fn pack(self, number: u32) -> u128 {
+        self.0 | u128::from(number)
     }
 
-    #[cfg(any(feature = "runtime", feature = "interpret"))]
     #[inline]
-    pub(crate) fn from_words(words: [u32; 3]) -> Self {
-        Self(words.iter().fold(0, |all, word| (all << 32) | u128::from(*word)) << 32)
+    pub(crate) fn unpack(packed: u128) -> (Self, u32) {
+        (Self(packed >> 32 << 32), packed as u32)
     }
 }
 
-/// A state with the hash of each component. The next state differs in few of them.
+/// The keys of states that follow each other in a row. Neighbours differ in few components, and only those are hashed. `changed` gets
+/// their [`bit`]s, and all bits for the first state.
 #[cfg(any(feature = "runtime", feature = "interpret"))]
-#[derive(Default)]
-pub(crate) struct Hashed {
-    row: Vec<u32>,
-    hashes: Vec<u128>,
-    key: Key,
-}
-
-#[cfg(any(feature = "runtime", feature = "interpret"))]
-impl Hashed {
-    /// Becomes another state. Gives its key, and the [`bit`] of each component that has changed.
-    pub(crate) fn set(&mut self, state: &Row) -> (Key, u32) {
-        if self.row.len() != state.len() {
-            let hashes = (0..).zip(state).map(|(at, value)| hash(at, *value)).collect();
-            *self = Self { row: state.to_vec(), hashes, key: Key::of(state) };
+pub(crate) fn keys_of(rows: &[u32], width: usize, keys: &mut Vec<Key>, changed: &mut Vec<u32>) {
+    keys.clear();
+    changed.clear();
+    let Some((first, others)) = rows.split_at_checked(width) else { return };
+    keys.resize(rows.len() / width, Key::default());
+    changed.resize(keys.len(), 0);
+    let mut hashes: Vec<_> = (0..).zip(first).map(|(at, value)| hash(at, *value)).collect();
+    (keys[0], changed[0]) = (Key::of(first), u32::MAX);
+    for (n, (old, new)) in rows.chunks(LANES).zip(others.chunks(LANES)).enumerate() {
+        for at in differences(old, new).map(|lane| n * LANES + lane) {
+            let (state, component) = (1 + at / width, at % width);
+            let after = hash(component as u32, others[at]);
+            let before = std::mem::replace(&mut hashes[component], after);
+            keys[state] = keys[state].changed(Key(after.wrapping_sub(before)));
+            changed[state] |= bit(component);
         }
-        let mut changed = 0;
-        for (n, (old, new)) in self.row.chunks_mut(LANES).zip(state.chunks(LANES)).enumerate() {
-            for lane in differences(old, new) {
-                let at = n * LANES + lane;
-                let before = std::mem::replace(&mut self.hashes[at], hash(at as u32, new[lane]));
-                self.key = self.key.changed(Key(self.hashes[at].wrapping_sub(before)));
-                old[lane] = new[lane];
-                changed |= bit(at);
-            }
-        }
-        (self.key, changed)
     }
+    keys.iter_mut().fold(Key::default(), |before, key| {
+        *key = before.changed(*key);
+        *key
+    });
 }
 
 /// A random number for each component.

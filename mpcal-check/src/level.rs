@@ -1,10 +1,10 @@
 //! The states of one level, in blocks. A thread takes one at a time, and gives back its memory when it is explored.
 //!
-//! Neighbours differ little: a state is kept as what differs from the one before it. Blocks that do not fit into memory are
-//! in a file.
+//! Neighbours differ little: of the components of all states of a block, in one row, only those are kept that differ from the state
+//! before. Blocks that do not fit into memory are in a file.
 //!
 //! ```text
-//! components that differ, (components between, value) …
+//! (components between, value XOR the one before) …
 //! ```
 
 use std::borrow::Cow;
@@ -43,11 +43,8 @@ pub(crate) struct Level {
     width: usize,
     /// The blocks that each thread has filled.
     parts: Vec<VecDeque<Block>>,
-    /// The block that is being filled.
-    open: Packed,
-    /// The state that was added last, and room for the next one.
-    last: Vec<u32>,
-    next: Vec<u32>,
+    /// The states of the block that is being filled, behind one of zeros.
+    open: Vec<u32>,
     /// How many states there are, and how many were taken.
     len: usize,
     taken: usize,
@@ -75,9 +72,7 @@ impl Level {
         Self {
             width,
             parts: vec![VecDeque::new()],
-            open: Packed::default(),
-            last: vec![0; width],
-            next: vec![0; width],
+            open: vec![0; width],
             len: 0,
             taken: 0,
             room: room.clone(),
@@ -106,13 +101,14 @@ impl Level {
     }
 
     /// Adds what a state becomes with these changes.
+    #[inline]
     pub(crate) fn push(&mut self, from: &Row, changes: &[[u32; 2]]) -> io::Result<()> {
-        self.next.copy_from_slice(from);
-        changes.iter().for_each(|[at, value]| self.next[*at as usize] = *value);
-        self.open.push(&self.last, &self.next);
-        std::mem::swap(&mut self.last, &mut self.next);
+        let start = self.open.len();
+        self.open.extend_from_slice(from);
+        let state = &mut self.open[start..];
+        changes.iter().for_each(|[at, value]| state[*at as usize] = *value);
         self.len += 1;
-        if self.open.states < BLOCK {
+        if start < BLOCK * self.width {
             return Ok(());
         }
         self.close()
@@ -120,13 +116,11 @@ impl Level {
 
     /// Begins a new block.
     fn close(&mut self) -> io::Result<()> {
-        if self.open.states == 0 {
+        if self.open.len() == self.width {
             return Ok(());
         }
-        // The next one will be as long, more or less.
-        let next = Packed { states: 0, bytes: Vec::with_capacity(self.open.bytes.len()) };
-        let full = std::mem::replace(&mut self.open, next);
-        self.last.fill(0);
+        let full = Packed::new(&self.open, self.width);
+        self.open.truncate(self.width);
         self.keep(full)
     }
 
@@ -144,10 +138,9 @@ impl Level {
     }
 
     /// Keeps a block in memory, if there is room.
-    fn keep(&mut self, mut block: Packed) -> io::Result<()> {
+    fn keep(&mut self, block: Packed) -> io::Result<()> {
         let (len, states) = (block.bytes.len(), block.states);
         let block = if self.room.taken.fetch_add(len, Ordering::Relaxed) + len <= self.room.most {
-            block.bytes.shrink_to_fit();
             Block::InMemory(block)
         } else {
             self.room.taken.fetch_sub(len, Ordering::Relaxed);
@@ -228,49 +221,58 @@ impl Block {
 }
 
 impl Packed {
-    fn push(&mut self, last: &Row, state: &Row) {
-        self.states += 1;
-        self.write(last.iter().zip(state).filter(|(a, b)| a != b).count() as u32);
-        let mut next = 0;
-        for (n, (old, new)) in last.chunks(LANES).zip(state.chunks(LANES)).enumerate() {
+    /// Packs the states that follow one of zeros.
+    fn new(rows: &[u32], width: usize) -> Self {
+        let (states, mut next) = (&rows[width..], 0);
+        let (mut bytes, mut len) = (Vec::new(), 0);
+        for (n, (old, new)) in rows.chunks(LANES).zip(states.chunks(LANES)).enumerate() {
+            if bytes.len() < len + LANES * 2 * LONGEST {
+                bytes.resize(2 * (len + LANES * 2 * LONGEST), 0);
+            }
             for at in differences(old, new).map(|lane| n * LANES + lane) {
-                self.write((at - next) as u32);
-                self.write(state[at]);
+                len += write((at - next) as u32, &mut bytes[len..]);
+                len += write(states[at] ^ rows[at], &mut bytes[len..]);
                 next = at + 1;
             }
         }
+        Self { states: states.len() / width, bytes: bytes[..len].to_vec() }
     }
 
     /// Writes the states one after the other; nothing if it is not what was packed.
     pub(crate) fn unpack(&self, width: usize, states: &mut Vec<u32>) -> Option<()> {
         states.clear();
-        states.resize(width, 0);
-        let mut rest = &self.bytes[..];
-        for _ in 0..self.states {
-            let state = states.len() - width;
-            let (mut left, mut next) = (read(&mut rest)?, 0);
-            while left > 0 {
-                let at = read(&mut rest)? as usize + next;
-                *states[state..].get_mut(at)? = read(&mut rest)?;
-                (left, next) = (left - 1, at + 1);
-            }
-            states.extend_from_within(state..);
+        states.resize(self.states * width, 0);
+        let (mut rest, mut next) = (&self.bytes[..], 0_usize);
+        while !rest.is_empty() {
+            let at = next.checked_add(read(&mut rest)? as usize)?;
+            *states.get_mut(at)? = read(&mut rest)?;
+            next = at + 1;
         }
-        states.truncate(states.len() - width);
-        rest.is_empty().then_some(())
-    }
-
-    /// Writes a number, seven bits in a byte: most are small.
-    fn write(&mut self, mut number: u32) {
-        while number >= 0x80 {
-            self.bytes.push(number as u8 | 0x80);
-            number >>= 7;
-        }
-        self.bytes.push(number as u8);
+        states.chunks_exact_mut(width).reduce(|before, state| {
+            state.iter_mut().zip(before).for_each(|(value, before)| *value ^= *before);
+            state
+        });
+        Some(())
     }
 }
 
-/// Reads a number as [`Packed::write`] has written it.
+/// The room that [`write()`] needs.
+const LONGEST: usize = 5;
+
+/// Writes a number, seven bits in a byte: most are small. Says how many bytes it takes.
+#[inline(always)]
+fn write(mut number: u32, out: &mut [u8]) -> usize {
+    let mut len = 0;
+    while number >= 0x80 {
+        out[len] = number as u8 | 0x80;
+        (number, len) = (number >> 7, len + 1);
+    }
+    out[len] = number as u8;
+    len + 1
+}
+
+/// Reads a number as [`write()`] has written it.
+#[inline(always)]
 fn read(bytes: &mut &[u8]) -> Option<u32> {
     let (mut number, mut shift) = (0, 0);
     loop {

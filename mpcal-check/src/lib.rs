@@ -38,6 +38,7 @@ mod code;
 mod compiled;
 mod depth_first;
 mod dump;
+mod expansion;
 mod graph;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 mod interner;
@@ -52,14 +53,13 @@ pub mod linearizability;
 pub mod liveness;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 mod memories;
-#[cfg(any(feature = "runtime", feature = "interpret"))]
-mod memory;
 #[cfg(feature = "runtime")]
 mod replay;
 mod report;
 mod runs;
 mod scratch;
 mod search;
+mod sieve;
 #[cfg(feature = "runtime")]
 pub mod simulation;
 mod system;
@@ -73,12 +73,13 @@ pub use crate::{
     breadth_first::{breadth_first, breadth_first_watched, Counterexample, Explored},
     by_hand::{ByHand, End},
     depth_first::depth_first,
+    expansion::{Effects, Expanded, Expansion},
     graph::{Edge, Graph},
     key::Key,
     limits::{Limits, Progress},
     report::{Report, State, Verdict},
     search::{check, Error, Keep, Search, Spill, Way},
-    system::{Action, Change, Component, Failure, Fairness, Held, Row, Standing, System, Worker},
+    system::{Action, Component, Failure, Fairness, Held, Row, Standing, System, Worker},
     walks::{random_walks, Walks},
 };
 #[cfg(feature = "runtime")]

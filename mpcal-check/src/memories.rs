@@ -1,34 +1,51 @@
 //! What the sections of every process led to, as one thread knows it.
 
 mod exchange;
+mod memory;
+mod outcomes;
+#[cfg(test)]
+mod tests;
 
 use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) use self::exchange::Exchange;
 use self::exchange::Member;
-use crate::key::{Hashed, Key};
-use crate::memory::{Known, Lookups, Memory, Outcomes, Remembered};
-use crate::system::{select, Row};
+use self::memory::{Lookups, Memory};
+use self::outcomes::{End, Known, Store};
+pub(crate) use self::outcomes::{Outcomes, Way};
+use crate::expansion::{Effects, Expansion, Steps};
+use crate::key::keys_of;
+use crate::system::{Action, Failure, Row, Standing};
 
-/// What one thread knows.
+/// What runs the sections that are not remembered.
+pub(crate) trait Runner {
+    /// Runs every path of the `n`th process from a state: the variables that it touched, and what that came to.
+    fn run(&mut self, n: usize, state: &Row) -> (Vec<u16>, Outcomes);
+}
+
+/// Most bytes that a thread remembers. Then it starts afresh: most of it has not been asked for in a long time.
+const MOST: usize = 1 << 29;
+
+/// After how many findings that is looked at.
+const WEIGH_AFTER: usize = 1 << 12;
+
+/// What one thread knows. No two share a cache line.
 #[derive(Default)]
+#[repr(align(128))]
 pub(crate) struct Memories {
     of_process: Vec<Memory>,
+    store: Store,
     member: Member,
-    /// The states that are prepared, one after the other, with their keys and what is known of each process in each.
-    rows: Vec<u32>,
-    width: usize,
-    keys: Vec<Key>,
+    /// How much was learned since the size was looked at.
+    findings: usize,
+    /// What is known of the states that are prepared, process by process, and where each differs from the one before it.
     known: Vec<Known>,
-    /// The one that is explored, the processes that may be able to do something in it, and how many of them have had their turn.
-    current: usize,
-    active: Vec<u32>,
-    turn: usize,
-    /// Room for preparing.
-    hashed: Hashed,
     changed: Vec<u32>,
+    /// Room to work in.
+    rows: Vec<u32>,
     lookups: Lookups,
+    next: Vec<u32>,
 }
 
 impl Memories {
@@ -37,96 +54,129 @@ impl Memories {
         Self { of_process: processes.map(Memory::new).collect(), member: Member::join(all), ..Self::default() }
     }
 
-    /// What each process has led to.
-    pub(crate) fn of_process(&self) -> &[Memory] {
-        &self.of_process
+    /// The states of the `n`th process that steps were taken from, and how many.
+    pub(crate) fn taken(&self, n: usize) -> impl Iterator<Item = (u32, u64)> + '_ {
+        self.of_process[n].taken()
     }
 
-    /// Looks up the states that are explored next.
-    pub(crate) fn prepare(&mut self, states: &[&Row]) {
-        let (Some(first), count) = (states.first(), self.of_process.len()) else { return };
-        (self.width, self.current) = (first.len(), 0);
-        for news in self.member.trade() {
-            news.findings().for_each(|(n, finding)| self.of_process[n].prefetch(finding.key));
-            news.findings().for_each(|(n, finding)| _ = self.of_process[n].learn(finding, None));
-        }
-        self.rows.clear();
-        self.keys.clear();
-        self.changed.clear();
-        for state in states {
-            let (key, changed) = self.hashed.set(state);
-            self.rows.extend_from_slice(state);
-            self.keys.push(key);
-            self.changed.push(changed);
-        }
-        self.changed[0] = u32::MAX;
-        self.known.resize(states.len() * count, Known::NOT);
-        for (n, memory) in self.of_process.iter_mut().enumerate() {
-            memory.limit();
-            if let [only] = states {
-                self.known[n] = memory.find(only);
-                continue;
+    /// Shows every step from one state, with the state that it leads to.
+    pub(crate) fn steps<R: Runner>(
+        &mut self,
+        state: &Row,
+        runner: &mut R,
+        mut show: impl FnMut(&mut R, Action, &mut Row) -> Result<(), Failure>,
+    ) -> Result<Standing, Failure> {
+        self.catch_up();
+        let mut may_end = true;
+        for n in 0..self.of_process.len() {
+            let (effects, end) = self.take(n, state, runner);
+            for (way, effect) in (0..).zip(effects) {
+                state.clone_into(&mut self.next);
+                self.store.effects.changes(effect).iter().for_each(|[at, value]| self.next[*at as usize] = *value);
+                show(runner, Action { process: n as u32, way }, &mut self.next)?;
             }
-            let found = memory.find_all(states, &self.changed, &mut self.lookups);
-            self.known.chunks_exact_mut(count).zip(found).for_each(|(known, found)| known[n] = found);
+            may_end &= end?;
+        }
+        Ok(standing(may_end))
+    }
+
+    /// Begins the expansion of some states: looks them all up, for [`list`](Self::list).
+    pub(crate) fn prepare(&mut self, states: &[&Row], out: &mut Expansion) {
+        self.catch_up();
+        out.clear();
+        let Some(first) = states.first() else { return };
+        self.rows.clear();
+        states.iter().for_each(|state| self.rows.extend_from_slice(state));
+        keys_of(&self.rows, first.len(), &mut out.keys, &mut self.changed);
+        self.known.resize(states.len() * self.of_process.len(), Known::NOT);
+        for (memory, known) in self.of_process.iter().zip(self.known.chunks_exact_mut(states.len())) {
+            memory.find_all(states, &self.changed, &mut self.lookups, known);
         }
     }
 
-    /// Goes to a state, if it is among those that are prepared.
-    #[inline]
-    fn enter(&mut self, state: &Row) -> bool {
-        let found = (self.current..self.keys.len()).find(|at| self.rows[at * self.width..][..self.width] == *state);
-        self.current = found.unwrap_or(self.current);
-        found.is_some()
-    }
-
-    /// The key of a state.
-    #[inline]
-    pub(crate) fn key(&mut self, state: &Row) -> Key {
-        match self.enter(state) {
-            true => self.keys[self.current],
-            false => self.hashed.set(state).0,
-        }
-    }
-
-    /// Begins to go through the processes in a state. Says whether those that [`next`](Self::next) skips have all ended.
-    #[inline]
-    pub(crate) fn begin(&mut self, state: &Row) -> bool {
-        if !self.enter(state) {
-            self.prepare(&[state]);
-        }
-        let known = &self.known[self.current * self.of_process.len()..][..self.of_process.len()];
-        select(known.iter().map(|known| !matches!(*known, Known::BLOCKED | Known::ENDED)), &mut self.active);
-        self.turn = 0;
-        known.iter().fold(true, |all, known| all & (*known != Known::BLOCKED))
-    }
-
-    /// The next process, and what it can do. If that is not known, `run` gives the variables that it touches and what that comes to.
+    /// Adds the steps from the prepared state with a number.
     #[inline(always)]
-    pub(crate) fn next(&mut self, run: impl FnOnce(usize) -> (Vec<u16>, Outcomes)) -> Option<(u32, Remembered<'_>)> {
-        let n = *self.active.get(self.turn)? as usize;
-        self.turn += 1;
-        let known = match self.known[self.current * self.of_process.len() + n] {
-            Known::NOT => self.find_out(n, run),
+    pub(crate) fn list(
+        &mut self,
+        from: u32,
+        state: &Row,
+        runner: &mut impl Runner,
+        steps: &mut Steps,
+    ) -> Result<Standing, Failure> {
+        let (mut n, mut may_end, prepared) = (0, true, self.changed.len());
+        loop {
+            let all = &self.known[..];
+            let usual = self.of_process[n..].iter_mut().map_while(|memory| {
+                let known = all[n * prepared + from as usize];
+                let (first, count) = known.usual()?;
+                memory.count(state, count);
+                (n, may_end) = (n + 1, may_end & (known == Known::ENDED));
+                Some((first, count))
+            });
+            steps.extend(from, usual);
+            if n == self.of_process.len() {
+                return Ok(standing(may_end));
+            }
+            // This looks again, because an earlier one of the prepared states may have found it out.
+            let (effects, end) = self.take(n, state, runner);
+            steps.extend(from, [(effects.start, effects.len() as u32)]);
+            (n, may_end) = (n + 1, may_end & end?);
+        }
+    }
+
+    /// What the steps that were listed do.
+    pub(crate) fn effects(&self) -> &Effects {
+        &self.store.effects
+    }
+
+    /// What a process can do in a state, which counts as done.
+    #[inline(never)]
+    fn take(&mut self, n: usize, state: &Row, runner: &mut impl Runner) -> (Range<u32>, End) {
+        let known = match self.of_process[n].find(state) {
+            Known::NOT => self.learn(n, state, runner.run(n, state)),
             known => known,
         };
-        Some((n as u32, self.of_process[n].take(&self.rows[self.current * self.width..], known)))
+        let (effects, end) = self.store.get(known);
+        self.of_process[n].count(state, effects.len() as u32);
+        (effects, end)
     }
 
-    #[inline(never)]
-    fn find_out(&mut self, n: usize, run: impl FnOnce(usize) -> (Vec<u16>, Outcomes)) -> Known {
-        let (memory, state) = (&mut self.of_process[n], &self.rows[self.current * self.width..]);
-        // An earlier one of the prepared states may have found it out.
-        let known = memory.find(state);
-        if known != Known::NOT {
-            return known;
+    fn learn(&mut self, n: usize, state: &Row, (touched, outcomes): (Vec<u16>, Outcomes)) -> Known {
+        let (memory, Outcomes { ways, failure, is_done }) = (&mut self.of_process[n], outcomes);
+        let cause = memory.cause(state, &touched);
+        let store =
+            |store: &mut Store| store.push(ways.iter().map(Way::effect), failure.clone().map_or(Ok(is_done), Err));
+        self.findings += 1;
+        self.member.note(n, cause, store);
+        memory.learn(cause, || store(&mut self.store))
+    }
+
+    /// Trades news with other threads, and forgets everything if it is too much. No [`Known`] from before may be used afterwards.
+    fn catch_up(&mut self) {
+        for news in self.member.trade() {
+            news.findings().for_each(|(n, cause, _)| self.of_process[n].prefetch(cause));
+            for (n, cause, known) in news.findings() {
+                self.of_process[n].learn(cause, || self.store.copy(&news.store, known));
+                self.findings += 1;
+            }
         }
-        let (mut touched, outcomes) = run(n);
-        let row = outcomes.row();
-        let finding = memory.finding(state, &mut touched, &row);
-        if outcomes.failure.is_none() {
-            self.member.news.push(n, finding);
+        if self.findings >= WEIGH_AFTER {
+            self.findings = 0;
+            if self.store.effects.bytes() + self.of_process.iter().map(Memory::bytes).sum::<usize>() > MOST {
+                self.forget();
+            }
         }
-        memory.learn(finding, outcomes.failure)
+    }
+
+    fn forget(&mut self) {
+        self.of_process.iter_mut().for_each(Memory::forget);
+        self.store = Store::default();
+    }
+}
+
+fn standing(may_end: bool) -> Standing {
+    match may_end {
+        true => Standing::MayEnd,
+        false => Standing::Goes,
     }
 }

@@ -4,18 +4,23 @@ use std::sync::Arc;
 
 use mpcal_values::{EvalError, Value};
 
+use crate::expansion::{Expanded, Expansion};
 use crate::key::Key;
 
 /// A state: a number for each component. Equal numbers stand for equal values.
 pub type Row = [u32];
 
 /// How many components [`differences`] compares.
-pub(crate) const LANES: usize = 32;
+pub(crate) const LANES: usize = 64;
 
-/// Where parts of two states differ. They are compared without branches, which no processor could predict.
-#[inline]
+/// Where two rows differ, as far as both go. They are compared without branches, which no processor could predict.
+#[inline(always)]
 pub(crate) fn differences(one: &Row, other: &Row) -> impl Iterator<Item = usize> {
-    let mut left = one.iter().zip(other).rev().fold(0_u32, |bits, (a, b)| bits << 1 | u32::from(a != b));
+    let mut flags = [0_u8; LANES];
+    flags.iter_mut().zip(one.iter().zip(other)).for_each(|(flag, (a, b))| *flag = u8::from(a != b));
+    // The product has the lowest bit of each byte in its highest byte.
+    let gather = |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
+    let mut left = flags.as_chunks().0.iter().rev().fold(0, |bits, eight| bits << 8 | gather(eight));
     std::iter::from_fn(move || {
         let at = left.trailing_zeros() as usize;
         left &= left.checked_sub(1)?;
@@ -79,11 +84,6 @@ pub trait System: Sync {
 
 /// What explores a system in one thread.
 pub trait Worker {
-    /// Says which states are likely to be explored next, in order, so that they can be looked up together.
-    fn prepare(&mut self, states: &[&Row]) {
-        let _ = states;
-    }
-
     /// What stands for a state: states with equal keys are taken for one.
     fn key(&mut self, state: &Row) -> Key {
         Key::of(state)
@@ -95,24 +95,9 @@ pub trait Worker {
     /// What is wrong in this state or with a step from it, after the steps that were shown.
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure>;
 
-    /// The same, each step as what it changes; `key` is that of the state.
-    ///
-    /// # Errors
-    /// As of [`steps`](Self::steps).
-    fn changes(
-        &mut self,
-        state: &Row,
-        key: Key,
-        show: &mut impl FnMut(Action, Change<'_>),
-    ) -> Result<Standing, Failure> {
-        let mut components = Vec::new();
-        self.steps(state, &mut |action, next| {
-            let all = (0..).zip(state.iter().zip(next)).filter(|(_, (from, to))| from != to);
-            components.clear();
-            components.extend(all.map(|(at, (_, to))| [at, *to]));
-            let by = |key: Key, [at, to]: &[u32; 2]| key.changed(Key::change(*at, state[*at as usize], *to));
-            show(action, Change { components: &components, key: components.iter().fold(key, by) });
-        })
+    /// The same for many states at once, which the workers of models do much faster.
+    fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
+        room.step_by_step(self, states)
     }
 
     /// Whether a predicate of the system is true in a state. Properties mention predicates by number.
@@ -147,20 +132,6 @@ pub trait Worker {
     fn taken(&self) -> Vec<(String, String, u64)>;
 }
 
-/// [`Worker::steps`] of what tells what steps change.
-pub(crate) fn steps_by_changes(
-    worker: &mut impl Worker,
-    state: &Row,
-    show: &mut impl FnMut(Action, &Row),
-) -> Result<Standing, Failure> {
-    let mut next = state.to_vec();
-    worker.changes(state, Key::default(), &mut |action, change| {
-        change.components.iter().for_each(|[at, value]| next[*at as usize] = *value);
-        show(action, &next);
-        change.components.iter().for_each(|[at, _]| next[*at as usize] = state[*at as usize]);
-    })
-}
-
 /// For each process that it goes on where it can all the time, and where it can again and again; last, if the algorithm is
 /// fair, that some process does.
 pub(crate) fn fairness_of(processes: impl Iterator<Item = String>, is_fair: bool) -> Vec<Fairness> {
@@ -190,24 +161,6 @@ pub struct Fairness {
     pub name: String,
     /// Whether it is enough that such a step can be taken again and again.
     pub is_strong: bool,
-}
-
-/// What a step changes.
-#[derive(Clone, Copy, Debug)]
-pub struct Change<'c> {
-    /// The components that change, each with its new value.
-    pub components: &'c [[u32; 2]],
-    /// The key of the state that it leads to.
-    pub key: Key,
-}
-
-impl Change<'_> {
-    /// The state that the step leads to.
-    pub(crate) fn of(&self, state: &Row) -> Vec<u32> {
-        let mut next = state.to_vec();
-        self.components.iter().for_each(|[at, value]| next[*at as usize] = *value);
-        next
-    }
 }
 
 /// A step from a state that is known.

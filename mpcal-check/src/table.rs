@@ -15,7 +15,7 @@ pub(crate) const OCCUPIED: u128 = 1;
 const SLOTS: usize = 4;
 const LOAD: usize = 3;
 
-/// From this many buckets on, a table grows by a quarter instead of by half, so that an entry takes 21 to 27 bytes.
+/// From this many buckets on, a table grows by a quarter instead of doubling, so that an entry takes 21 to 27 bytes.
 const LARGE: usize = 1 << 16;
 
 /// Buckets with linear probing, in the order of the keys, so growing moves everything once, front to back. All keys begin with the same
@@ -32,30 +32,34 @@ struct Bucket([u128; SLOTS]);
 
 impl<const SHARED_BITS: u32> Default for Table<SHARED_BITS> {
     fn default() -> Self {
-        Self::with_buckets(1)
+        Self { buckets: vec![Bucket::default()], len: 0 }
     }
 }
 
 impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
-    pub(crate) fn with_buckets(count: usize) -> Self {
-        Self { buckets: vec![Bucket::default(); count], len: 0 }
+    pub(crate) fn bytes(&self) -> usize {
+        size_of_val(&self.buckets[..])
     }
 
-    #[cfg(any(test, feature = "runtime", feature = "interpret"))]
-    pub(crate) fn len(&self) -> usize {
-        self.len
-    }
-
-    /// Makes room for more entries, and says by how many bytes the table has grown.
+    /// The size that it needs for more entries.
     #[inline]
-    pub(crate) fn reserve(&mut self, more: usize) -> usize {
-        let (before, needed) = (self.buckets.len(), (self.len + more).div_ceil(LOAD));
-        if needed > before {
-            self.grow(needed.max(before + before / if before < LARGE { 2 } else { 4 }));
+    pub(crate) fn bytes_for(&self, more: usize) -> usize {
+        let mut count = self.buckets.len();
+        while count * LOAD < self.len + more {
+            count += if count < LARGE { count } else { count / 4 };
         }
-        (self.buckets.len() - before) * size_of::<Bucket>()
+        count * size_of::<Bucket>()
     }
 
+    /// Makes it at least this large.
+    #[inline]
+    pub(crate) fn grow_to(&mut self, bytes: usize) {
+        if bytes > self.bytes() {
+            self.grow(bytes / size_of::<Bucket>());
+        }
+    }
+
+    #[inline(never)]
     fn grow(&mut self, count: usize) {
         let old = std::mem::replace(&mut self.buckets, vec![Bucket::default(); count]);
         let (mut filled, mut entries) = (vec![0_u8; count], [0; 64 * SLOTS]);
@@ -80,9 +84,15 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     /// Starts to load where a key would be.
     #[inline(always)]
     pub(crate) fn prefetch(&self, key: u128) {
+        prefetch_index(&self.buckets, self.home(key));
+    }
+
+    /// Once that is there, starts to load where the key would be if its bucket is full.
+    #[inline(always)]
+    pub(crate) fn prefetch_overflow(&self, key: u128) {
         let home = self.home(key);
-        prefetch_index(&self.buckets, home);
-        prefetch_index(&self.buckets, home + 1);
+        let is_full = (self.buckets[home].0[SLOTS - 1] & OCCUPIED) as usize;
+        (1..=3).for_each(|n| prefetch_index(&self.buckets, home + n * is_full));
     }
 
     /// The entry with a key, or 0.
@@ -93,7 +103,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         self.buckets[at].0[slot]
     }
 
-    /// Adds an entry unless its key is there; whether it is new. Room must be [reserved](Self::reserve).
+    /// Adds an entry unless its key is there; whether it is new. There must be [room](Self::bytes_for).
     #[inline(always)]
     pub(crate) fn insert(&mut self, entry: u128) -> bool {
         let (at, slot) = self.find(entry);
@@ -170,12 +180,12 @@ mod tests {
             let start = u128::from(u64::MAX / 255 * random.u64(..=255)) << 64;
             let key = start | random.u128(..9) << PAYLOAD_BITS;
             assert_eq!(table.get(key), map.get(&key).copied().unwrap_or(0));
-            table.reserve(1);
+            table.grow_to(table.bytes_for(1));
             assert_eq!(table.insert(key | payload << 1 | OCCUPIED), !map.contains_key(&key));
             map.entry(key).or_insert(key | payload << 1 | OCCUPIED);
             let alike = start..=start | u128::from(u64::MAX);
             assert_eq!(table.within(alike.clone()).count(), map.range(alike).count());
         }
-        assert_eq!((table.len(), table.entries().count()), (map.len(), map.len()));
+        assert_eq!((table.len, table.entries().count()), (map.len(), map.len()));
     }
 }

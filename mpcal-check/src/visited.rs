@@ -9,7 +9,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
@@ -17,7 +17,6 @@ use parking_lot::Mutex;
 
 use crate::key::Key;
 use crate::runs::Run;
-use crate::system::select;
 use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
 /// This many threads can add states at a time. A checkpoint has them shard by shard, so this is part of its format.
@@ -76,6 +75,8 @@ impl Found {
 /// The states that were found.
 pub(crate) struct Visited {
     shards: [Mutex<Shard>; SHARDS],
+    /// The size that each table is to have at least.
+    shard_bytes: AtomicUsize,
     /// The bytes of all tables.
     taken: AtomicU64,
     /// How many they may be, and where states go that do not fit.
@@ -99,16 +100,16 @@ pub(crate) struct Places {
     is_new: Vec<bool>,
 }
 
-/// How many lookups ahead a state is prefetched.
-const AHEAD: usize = 16;
+/// How many states of a shard are prefetched at a time.
+const AHEAD: usize = 128;
 
 impl Visited {
     /// No states. They may take so many bytes of memory; those that do not fit go to a directory.
     pub(crate) fn new(most: u64, directory: &Path) -> Self {
-        let shards = std::array::from_fn(|number| Mutex::new(Shard::new(number)));
         let (taken, most, directory) = (AtomicU64::new(0), most.max(LEAST), directory.to_owned());
         Self {
-            shards,
+            shards: Default::default(),
+            shard_bytes: AtomicUsize::new(0),
             taken,
             most,
             directory,
@@ -120,16 +121,28 @@ impl Visited {
     }
 
     /// Adds states; gives the places of those that are new, in order.
-    pub(crate) fn add(&self, found: &[Found], places: &mut Places, new: &mut Vec<u32>) {
-        let Places { of_shard, is_new } = places;
-        (0..).zip(found).for_each(|(at, found)| of_shard[shard(found.start())].push(at));
+    pub(crate) fn add_all(&self, found: &[Found]) -> Vec<u32> {
+        let mut new = (0..).take(found.len()).collect();
+        self.add(found, &mut new, &mut Places::default());
+        new
+    }
+
+    /// Adds the states at the `chosen` places, and keeps the places of those that are new.
+    pub(crate) fn add(&self, found: &[Found], chosen: &mut Vec<u32>, room: &mut Places) {
+        let Places { of_shard, is_new } = room;
+        chosen.iter().for_each(|at| of_shard[shard(found[*at as usize].start())].push(*at));
         is_new.resize(found.len(), false);
+        for (shard, places) in self.shards.iter().zip(&*of_shard) {
+            let Some(shard) = shard.try_lock() else { continue };
+            places.iter().take(AHEAD).for_each(|at| shard.states.prefetch(found[*at as usize].0));
+        }
         let mut grown = 0;
         // Shards that another thread has come last.
         for waits in [false, true] {
             for (shard, places) in self.shards.iter().zip(&mut *of_shard).filter(|(_, places)| !places.is_empty()) {
                 let Some(mut shard) = (if waits { Some(shard.lock()) } else { shard.try_lock() }) else { continue };
-                grown += shard.add(found, places, is_new);
+                grown += self.make_room(&mut shard, places.len());
+                shard.add(found, places, is_new);
                 if !self.runs.is_empty() {
                     places.retain(|at| is_new[*at as usize]);
                     shard.open.extend(places.iter().map(|at| found[*at as usize]));
@@ -138,9 +151,26 @@ impl Visited {
                 places.clear();
             }
         }
-        select(is_new.iter().copied(), new);
-        self.len.fetch_add(new.len() as u64, Ordering::Relaxed);
+        let mut len = 0;
+        for at in 0..chosen.len() {
+            let place = chosen[at];
+            chosen[len] = place;
+            len += usize::from(is_new[place as usize]);
+        }
+        chosen.truncate(len);
+        self.len.fetch_add(len as u64, Ordering::Relaxed);
         self.taken.fetch_add(grown as u64, Ordering::Relaxed);
+    }
+
+    /// Makes room for more states in a shard, and says by how many bytes it has grown. When one shard grows, all do: the other threads
+    /// would have to wait for it anyway, and can grow the other shards meanwhile.
+    fn make_room(&self, Shard { states, .. }: &mut Shard, more: usize) -> usize {
+        let (before, needed) = (states.bytes(), states.bytes_for(more));
+        if needed > before && (needed * SHARDS) as u64 <= self.most {
+            self.shard_bytes.fetch_max(needed, Ordering::Relaxed);
+        }
+        states.grow_to(needed.max(self.shard_bytes.load(Ordering::Relaxed)));
+        states.bytes() - before
     }
 
     /// How many there are: too many while some of a level are not settled.
@@ -157,13 +187,13 @@ impl Visited {
     pub(crate) fn spill(&mut self) -> io::Result<()> {
         self.settle()?;
         let mut run = Run::new(&self.directory)?;
-        for (number, shard) in self.shards.iter_mut().enumerate() {
-            let mut all: Vec<_> = std::mem::replace(shard.get_mut(), Shard::new(number)).alone().collect();
+        for shard in &mut self.shards {
+            let mut all: Vec<_> = std::mem::take(shard.get_mut()).alone().collect();
             all.sort_unstable();
             run.extend(&all)?;
         }
         self.runs.push(run);
-        *self.taken.get_mut() = 0;
+        (*self.taken.get_mut(), *self.shard_bytes.get_mut()) = (0, 0);
         Ok(())
     }
 
@@ -201,11 +231,13 @@ impl Visited {
         self.has_doubles = !this.get_mut().is_empty();
     }
 
+    /// Whether [`is_double`](Self::is_double) can be true in this level.
+    pub(crate) fn has_doubles(&self) -> bool {
+        self.has_doubles
+    }
+
     /// Whether a state of the level that is explored was there before, or is there once more.
     pub(crate) fn is_double(&self, key: Key) -> bool {
-        if !self.has_doubles {
-            return false;
-        }
         match self.again[0].lock().get_mut(&(key.bits() >> PAYLOAD_BITS)) {
             Some(left) if *left > 0 => {
                 *left -= 1;
@@ -280,6 +312,7 @@ fn shard(start: u64) -> usize {
 }
 
 /// The states whose keys begin alike. No two share a cache line.
+#[derive(Default)]
 #[repr(align(64))]
 struct Shard {
     states: Table<{ SHARDS.ilog2() }>,
@@ -288,23 +321,16 @@ struct Shard {
 }
 
 impl Shard {
-    /// Shards start at different sizes, so that they grow at different times.
-    fn new(number: usize) -> Self {
-        Self { states: Table::with_buckets(2 * SHARDS + number), open: Vec::new() }
-    }
-
-    /// Adds the states at some places, and notes which are new; says by how many bytes it has grown.
-    fn add(&mut self, found: &[Found], places: &[u32], is_new: &mut [bool]) -> usize {
-        let grown = self.states.reserve(places.len());
-        let mut ahead = places.iter().map(|at| found[*at as usize].0);
-        ahead.by_ref().take(AHEAD).for_each(|state| self.states.prefetch(state));
-        for at in places.iter().map(|at| *at as usize) {
-            if let Some(state) = ahead.next() {
-                self.states.prefetch(state);
-            }
-            is_new[at] = self.states.insert(found[at].0);
+    /// Adds the states at some places, of which the first are prefetched, and notes which are new.
+    #[inline(never)]
+    fn add(&mut self, found: &[Found], places: &[u32], is_new: &mut [bool]) {
+        let state = |at: &u32| found[*at as usize].0;
+        let mut later = places.chunks(AHEAD).skip(1);
+        for places in places.chunks(AHEAD) {
+            places.iter().for_each(|at| self.states.prefetch_overflow(state(at)));
+            later.next().into_iter().flatten().for_each(|at| self.states.prefetch(state(at)));
+            places.iter().for_each(|at| is_new[*at as usize] = self.states.insert(state(at)));
         }
-        grown
     }
 
     /// The states whose keys start with something between these.

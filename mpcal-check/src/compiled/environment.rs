@@ -11,6 +11,7 @@ use mpcal_runtime::{initial_states, witness, Abort, Access, Archetype, MappingMa
 use parking_lot::Mutex;
 
 use super::component::{Components, Tables};
+use crate::memories::Runner;
 
 /// How often the model is run to see what its processes ask of the macro, and how many steps that takes.
 const WALKS: usize = 40;

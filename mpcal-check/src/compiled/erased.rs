@@ -6,8 +6,7 @@ use mpcal_values::{EvalError, Value};
 use super::component::Components;
 use super::Compiled;
 use crate::code::{Code, Machine};
-use crate::memory::Outcomes;
-use crate::system::{Row, System};
+use crate::system::System;
 
 impl Code {
     /// The model that has these variables, with these constants.
@@ -26,10 +25,6 @@ impl Code {
 }
 
 impl Machine for Components {
-    fn run(&mut self, process: usize, state: &Row) -> (Vec<u16>, Outcomes) {
-        self.run(process, state)
-    }
-
     fn cell(&self, cell: usize, number: u32) -> Value {
         self.variables[cell].show(number)
     }

@@ -1,7 +1,8 @@
 //! What invariants, constraints and properties came to, by the values of the variables that they look at.
 //!
 //! A process has many states, but few that differ in what one question looks at: its role and its term, say. So each such part
-//! has numbers of its own, and a question is evaluated once for each combination of these.
+//! has numbers of its own, and a question is evaluated once for each combination of these. A thread that lacks an answer asks the
+//! others before it evaluates anything.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +10,11 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use mpcal_compiler::interpret::{Judged, Part};
 use mpcal_values::Value;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::engine::Engine;
 use super::{Shared, Test, What};
+use crate::interner::Interner;
 use crate::key::Key;
 use crate::system::{Failure, Row};
 
@@ -20,6 +23,32 @@ const TRIAL: u64 = 1 << 16;
 
 /// This many answers are remembered of each test, before it begins anew.
 const ROOM: usize = 1 << 18;
+
+/// This many threads can use the [`Pool`] at a time.
+const SHARDS: usize = 16;
+
+/// What all threads know.
+#[derive(Default)]
+pub(super) struct Pool {
+    /// The values of parts of processes.
+    parts: Interner<Option<Value>>,
+    /// By [`Known::key`].
+    answers: [Mutex<HashMap<Key, bool, FixedState>>; SHARDS],
+}
+
+impl Pool {
+    fn shard(&self, key: Key) -> MutexGuard<'_, HashMap<Key, bool, FixedState>> {
+        self.answers[key.start() as usize % SHARDS].lock()
+    }
+
+    fn insert(&self, key: Key, holds: bool) {
+        let mut answers = self.shard(key);
+        if answers.len() == ROOM / SHARDS {
+            answers.clear();
+        }
+        answers.insert(key, holds);
+    }
+}
 
 /// What one thread knows.
 pub(super) struct Answers {
@@ -32,9 +61,10 @@ pub(super) struct Answers {
 struct Known {
     /// The variables and processes that any evaluation has looked at, and which parts of processes.
     touched: BTreeSet<u16>,
-    parts: Vec<Part>,
-    /// Where these are.
+    parts: BTreeSet<Part>,
+    /// Where these are, and what stands for them and the test.
     looks: Vec<Look>,
+    question: Key,
     /// What was there when it was asked last, and the answer: neighbouring states differ little.
     numbers: Vec<u32>,
     last: Option<bool>,
@@ -57,7 +87,6 @@ struct Look {
 struct Column {
     process: usize,
     part: Part,
-    values: HashMap<Option<Value>, u32, FixedState>,
     /// By the number of the state of the process.
     numbers: Vec<u32>,
 }
@@ -80,8 +109,8 @@ impl Answers {
     ) -> Result<Option<usize>, Failure> {
         for test in tests.iter().copied() {
             let known = &mut self.known[test];
-            if known.look(engine, &mut self.columns, states) {
-                known.last = known.answers.get(&Key::of_numbers(&known.numbers)).copied();
+            if known.look(shared, engine, &mut self.columns, states) {
+                known.last = known.recall(&shared.pool);
             }
             let holds = match known.last {
                 Some(holds) => {
@@ -117,13 +146,15 @@ impl Answers {
         if known.is_useless {
             return Ok(holds);
         }
-        if known.widen(touched, parts) || known.answers.len() == ROOM {
+        if known.widen(touched, parts) {
+            known.question = Key::of_value(&(test, &known.touched, &known.parts));
             known.answers.clear();
             known.looks = known.find_looks(shared, engine, &mut self.columns);
             known.numbers = vec![UNKNOWN; known.looks.len()];
-            known.look(engine, &mut self.columns, states);
+            known.look(shared, engine, &mut self.columns, states);
         }
-        known.answers.insert(Key::of_numbers(&known.numbers), holds);
+        known.remember(known.key(), holds);
+        shared.pool.insert(known.key(), holds);
         known.last = Some(holds);
         Ok(holds)
     }
@@ -131,26 +162,46 @@ impl Answers {
 
 /// Numbers the parts of a state of a process, and returns the number in one column.
 #[cold]
-fn number_parts(engine: &Engine, columns: &mut [Column], wanted: usize, state: u32) -> u32 {
+fn number_parts(pool: &Pool, engine: &Engine, columns: &mut [Column], wanted: usize, state: u32) -> u32 {
     let (n, at) = (columns[wanted].process, state as usize);
     let needs_variables = columns.iter().any(|column| column.process == n && column.part != Part::Control);
     let process = if needs_variables { engine.process(n, state) } else { engine.control(n, state) };
-    for Column { part, values, numbers, .. } in columns.iter_mut().filter(|column| column.process == n) {
+    for Column { part, numbers, .. } in columns.iter_mut().filter(|column| column.process == n) {
         numbers.resize(numbers.len().max(at + 1), UNKNOWN);
-        let next = values.len() as u32;
-        numbers[at] = *values.entry(process.part(*part)).or_insert(next);
+        numbers[at] = pool.parts.number(&process.part(*part));
     }
     columns[wanted].numbers[at]
 }
 
 impl Known {
+    /// Stands for the test and the values that it looks at, in every thread.
+    fn key(&self) -> Key {
+        self.question.changed(Key::of_numbers(&self.numbers))
+    }
+
+    fn recall(&mut self, pool: &Pool) -> Option<bool> {
+        let key = self.key();
+        self.answers.get(&key).copied().or_else(|| {
+            let holds = *pool.shard(key).get(&key)?;
+            self.remember(key, holds);
+            Some(holds)
+        })
+    }
+
+    fn remember(&mut self, key: Key, holds: bool) {
+        if self.answers.len() == ROOM {
+            self.answers.clear();
+        }
+        self.answers.insert(key, holds);
+    }
+
     /// Takes down the numbers that the test depends on; whether any has changed.
-    fn look(&mut self, engine: &Engine, columns: &mut [Column], states: [&Row; 2]) -> bool {
+    fn look(&mut self, shared: &Shared, engine: &Engine, columns: &mut [Column], states: [&Row; 2]) -> bool {
         let mut has_changed = false;
         for (look, last) in self.looks.iter().zip(&mut self.numbers) {
             let whole = states[usize::from(look.is_primed)][look.component];
             let number = look.column.map_or(whole, |column| match columns[column].numbers.get(whole as usize) {
-                None | Some(&UNKNOWN) => number_parts(engine, columns, column, whole),
+                None | Some(&UNKNOWN) => number_parts(&shared.pool, engine, columns, column, whole),
                 Some(known) => *known,
             });
             has_changed |= std::mem::replace(last, number) != number;
@@ -159,10 +210,9 @@ impl Known {
     }
 
     /// Takes in what an evaluation has looked at; whether any of it is new.
-    fn widen(&mut self, touched: Vec<u16>, mut parts: Vec<Part>) -> bool {
+    fn widen(&mut self, touched: Vec<u16>, parts: Vec<Part>) -> bool {
         let before = self.touched.len() + self.parts.len();
         self.touched.extend(touched);
-        parts.retain(|part| !self.parts.contains(part));
         self.parts.extend(parts);
         self.touched.len() + self.parts.len() > before
     }
@@ -193,7 +243,7 @@ impl Known {
 /// The column of a part of a process, which is new or not.
 fn column(process: usize, part: Part, columns: &mut Vec<Column>) -> usize {
     columns.iter().position(|column| (column.process, column.part) == (process, part)).unwrap_or_else(|| {
-        columns.push(Column { process, part, values: HashMap::default(), numbers: Vec::new() });
+        columns.push(Column { process, part, numbers: Vec::new() });
         columns.len() - 1
     })
 }

@@ -10,7 +10,7 @@ use mpcal_values::{EvalError, Value};
 
 use super::Shared;
 use crate::code::Machine;
-use crate::memory::Outcomes;
+use crate::memories::Outcomes;
 use crate::system::Row;
 
 /// One thread's engine.

@@ -7,7 +7,7 @@ use crate::key::{checksum, Key};
 
 /// The hash of the model, and the values of each component, by their numbers: those of the interpreter, and those of
 /// generated code if that takes the steps.
-type Kept = ([u32; 3], Vec<Vec<Value>>, Option<(u64, Vec<Vec<u8>>)>);
+type Kept = (u128, Vec<Vec<Value>>, Option<(u64, Vec<Vec<u8>>)>);
 
 pub(super) fn keep(shared: &Shared) -> Option<Vec<u8>> {
     let globals = shared.globals.iter().map(|values| values.all().cloned().collect());
@@ -56,6 +56,6 @@ pub(super) fn recall(shared: &Shared, kept: &[u8], greatest: &[u32]) -> Result<(
 }
 
 /// What stands for the text of a model, what it extends and its configuration.
-fn model(shared: &Shared) -> [u32; 3] {
-    Key::of_value(&shared.sources.files().map(|file| &file.text[..]).collect::<Vec<_>>()).words()
+fn model(shared: &Shared) -> u128 {
+    Key::of_value(&shared.sources.files().map(|file| &file.text[..]).collect::<Vec<_>>()).bits()
 }

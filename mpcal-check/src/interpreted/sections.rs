@@ -12,9 +12,10 @@ use super::answers::Answers;
 use super::engine::Engine;
 use super::identity::Images;
 use super::{place, Interpreted, Shared, Shown};
+use crate::expansion::{Expanded, Expansion};
 use crate::key::Key;
-use crate::memories::Memories;
-use crate::system::{steps_by_changes, Action, Change, Component, Failure, Held, Row, Standing, Worker};
+use crate::memories::{Memories, Outcomes, Runner};
+use crate::system::{Action, Component, Failure, Held, Row, Standing, Worker};
 
 /// The sections of a model, run in one thread.
 pub struct Sections {
@@ -24,8 +25,6 @@ pub struct Sections {
     shown: Shown,
     /// How often each branch was taken, by process and label.
     branches: HashMap<(usize, String, Branch), u64>,
-    /// Room for the state that a step leads to.
-    next: Vec<u32>,
 }
 
 /// Answers what the configuration asks of states and steps.
@@ -38,7 +37,7 @@ struct Judge {
 
 impl Judge {
     /// The name of the first of some tests that is false of a step, or of its first state.
-    #[inline]
+    #[inline(always)]
     fn first_false(
         &mut self,
         tests: impl Fn(&Shared) -> &[usize],
@@ -53,17 +52,18 @@ impl Judge {
     }
 
     /// Whether the constraints admit a state.
-    #[inline]
+    #[inline(always)]
     fn admits(&mut self, state: &Row) -> Result<bool, Failure> {
         let is_beyond = self.shared.beyond().is_some_and(|beyond| state[beyond] == 1);
         Ok(!is_beyond && self.first_false(|shared| &shared.constraints, [state; 2])?.is_none())
     }
 
-    #[inline]
+    #[inline(always)]
     fn may_idle(&mut self, state: &Row) -> Result<bool, Failure> {
         Ok(self.shared.idle.is_some() && self.first_false(|shared| shared.idle.as_slice(), [state; 2])?.is_none())
     }
 
+    #[inline(always)]
     fn check(&mut self, state: &Row) -> Result<(), Failure> {
         let violated = |name: Option<Arc<str>>| name.map_or(Ok(()), |name| Err(Failure::Invariant(name)));
         if !self.shared.initially.is_empty() && self.shared.initial.chunks(state.len()).any(|first| first == state) {
@@ -77,10 +77,8 @@ impl Judge {
         Ok(())
     }
 
+    /// The key of a state under a `VIEW` or `SYMMETRY`.
     fn key(&mut self, state: &Row) -> Key {
-        if self.shared.identity.is_plain() {
-            return Key::of(state);
-        }
         match self.admits(state) {
             Ok(true) => self.shared.identity(&self.engine.interpreted(state), &mut self.images),
             // What is not explored stands for nothing that is.
@@ -88,30 +86,31 @@ impl Judge {
         }
     }
 
-    /// Shows a step where it matters which state it leads to, and checks it. `next` is a copy of `state`, before and after.
+    /// Shows a step and checks it. The state that it leads to is marked if an action constraint excludes it.
     fn step(
         &mut self,
-        (state, next): (&Row, &mut Row),
+        state: &Row,
         action: Action,
-        change: Change<'_>,
-        show: &mut impl FnMut(Action, Change<'_>),
+        next: &mut Row,
+        show: &mut impl FnMut(Action, &Row),
     ) -> Result<(), Failure> {
-        let mut components = Cow::Borrowed(change.components);
-        components.iter().for_each(|[at, value]| next[*at as usize] = *value);
-        let is_beyond = self.first_false(|shared| &shared.action_constraints, [state, next])?.is_some();
-        if let Some(beyond) = self.shared.beyond().filter(|_| is_beyond) {
-            next[beyond] = 1;
-            components.to_mut().push([beyond as u32, 1]);
+        let is_judged = !self.shared.steps.is_empty() && state != next;
+        if let Some(beyond) = self.shared.beyond() {
+            next[beyond] = u32::from(self.first_false(|shared| &shared.action_constraints, [state, next])?.is_some());
         }
-        let key = if is_beyond || !self.shared.identity.is_plain() { self.key(next) } else { change.key };
-        show(action, Change { components: &components, key });
-        if !change.components.is_empty() {
+        show(action, next);
+        if is_judged {
             if let Some(name) = self.first_false(|shared| &shared.steps, [state, next])? {
                 return Err(Failure::Property(name, action));
             }
         }
-        components.iter().for_each(|[at, _]| next[*at as usize] = state[*at as usize]);
         Ok(())
+    }
+}
+
+impl Runner for Judge {
+    fn run(&mut self, n: usize, state: &Row) -> (Vec<u16>, Outcomes) {
+        self.engine.run(n, state)
     }
 }
 
@@ -123,8 +122,25 @@ impl Sections {
             memories: Memories::new(shared.component(0)..shared.component(shared.processes.len()), exchange),
             shown: *shown,
             branches: HashMap::default(),
-            next: Vec::new(),
         })
+    }
+
+    /// Judges a state, and has `go_on` take the steps from it unless it is excluded.
+    #[inline(always)]
+    fn visit(
+        &mut self,
+        state: &Row,
+        go_on: impl FnOnce(&mut Memories, &mut Judge) -> Result<Standing, Failure>,
+    ) -> Result<Standing, Failure> {
+        self.judge.check(state)?;
+        if !self.judge.admits(state)? {
+            return Ok(Standing::Excluded);
+        }
+        if self.shown.branches {
+            self.count_branches(state);
+        }
+        let standing = go_on(&mut self.memories, &mut self.judge)?;
+        Ok(if self.judge.may_idle(state)? { Standing::Idles } else { standing })
     }
 
     /// Where the process is that takes a step.
@@ -158,54 +174,29 @@ impl Sections {
 }
 
 impl Worker for Sections {
-    fn prepare(&mut self, states: &[&Row]) {
-        self.memories.prepare(states);
-    }
-
     fn key(&mut self, state: &Row) -> Key {
         match self.judge.shared.identity.is_plain() {
-            true => self.memories.key(state),
+            true => Key::of(state),
             false => self.judge.key(state),
         }
     }
 
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
-        steps_by_changes(self, state, show)
+        self.visit(state, |memories, judge| {
+            memories.steps(state, judge, |judge, action, next| judge.step(state, action, next, show))
+        })
     }
 
-    fn changes(
-        &mut self,
-        state: &Row,
-        key: Key,
-        show: &mut impl FnMut(Action, Change<'_>),
-    ) -> Result<Standing, Failure> {
-        self.judge.check(state)?;
-        if !self.judge.admits(state)? {
-            return Ok(Standing::Excluded);
-        }
-        if self.shown.branches {
-            self.count_branches(state);
-        }
+    fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
         let shared = &self.judge.shared;
-        let is_plain = shared.identity.is_plain() && shared.action_constraints.is_empty() && shared.steps.is_empty();
-        if !is_plain {
-            state.clone_into(&mut self.next);
+        if !(shared.identity.is_plain() && shared.action_constraints.is_empty() && shared.steps.is_empty()) {
+            return room.step_by_step(self, states);
         }
-        let mut may_end = self.memories.begin(state);
-        while let Some((process, known)) = self.memories.next(|n| self.judge.engine.run(n, state)) {
-            for (way, (components, by)) in (0..).zip(known.ways) {
-                let (action, change) = (Action { process, way }, Change { components, key: key.changed(by) });
-                match is_plain {
-                    true => show(action, change),
-                    false => self.judge.step((state, &mut self.next), action, change, show)?,
-                }
-            }
-            may_end &= known.has_ended.map_err(Failure::clone)?;
+        self.memories.prepare(states, room);
+        for state in states {
+            room.push(|from, steps| self.visit(state, |memories, judge| memories.list(from, state, judge, steps)));
         }
-        if self.judge.may_idle(state)? {
-            return Ok(Standing::Idles);
-        }
-        Ok(if may_end { Standing::MayEnd } else { Standing::Goes })
+        (room, self.memories.effects())
     }
 
     fn holds(&mut self, state: &Row, predicate: usize) -> Result<bool, Failure> {
@@ -264,9 +255,9 @@ impl Worker for Sections {
 
     fn taken(&self) -> Vec<(String, String, u64)> {
         let (Shared { program, sources, first, .. }, mut found) = (&*self.judge.shared, Vec::new());
-        for (n, (first, memory)) in first.iter().zip(self.memories.of_process()).enumerate() {
+        for (n, first) in first.iter().enumerate() {
             let mut counts = HashMap::<&str, u64>::default();
-            for (state, count) in memory.taken().filter(|(_, count)| *count > 0) {
+            for (state, count) in self.memories.taken(n) {
                 *counts.entry(self.judge.engine.label(n, state)).or_default() += count;
             }
             let mut add = |what: String, count| found.push((program.archetype(first).to_owned(), what, count));

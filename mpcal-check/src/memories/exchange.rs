@@ -5,16 +5,17 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use crate::memory::Finding;
+use super::memory::Cause;
+use super::outcomes::{Known, Store};
 
-/// How many numbers of news wait for a thread. One that has nothing to do does not listen; what it misses, it finds out for itself.
-const MOST: usize = 1 << 20;
+/// How many bytes of news wait for a thread. One that has nothing to do does not listen; what it misses, it finds out for itself.
+const MOST: usize = 1 << 22;
 
 /// All threads that explore a system.
 #[derive(Default)]
 pub(crate) struct Exchange(Mutex<Vec<Weak<Inbox>>>);
 
-/// News, and how many numbers they have together.
+/// News, and how many bytes they have together.
 type Inbox = Mutex<(Vec<Arc<News>>, usize)>;
 
 /// One thread's end of it.
@@ -23,24 +24,25 @@ pub(super) struct Member {
     all: Arc<Exchange>,
     inbox: Arc<Inbox>,
     /// What it has not told yet.
-    pub(super) news: News,
+    news: News,
+    /// Whether there was nobody to tell. Threads join before a search begins.
+    is_alone: bool,
 }
 
 /// Findings, stored together.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct News {
     items: Vec<Item>,
     touched: Vec<u16>,
-    rows: Vec<u32>,
+    pub(super) store: Store,
 }
 
-#[derive(Clone)]
 struct Item {
     n: usize,
-    process: u32,
-    key: u128,
+    /// Without the variables, which are in `touched`.
+    cause: Cause<'static>,
     touched: Range<usize>,
-    row: Range<usize>,
+    known: Known,
 }
 
 impl Member {
@@ -52,48 +54,43 @@ impl Member {
         own
     }
 
+    /// Takes note of a finding about the `n`th process.
+    pub(super) fn note(&mut self, n: usize, cause: Cause<'_>, store: impl FnOnce(&mut Store) -> Known) {
+        if self.is_alone {
+            return;
+        }
+        let (news, Cause { process, touched, value, key }) = (&mut self.news, cause);
+        news.touched.extend_from_slice(touched);
+        news.items.push(Item {
+            n,
+            cause: Cause { process, touched: &[], value, key },
+            touched: news.touched.len() - touched.len()..news.touched.len(),
+            known: store(&mut news.store),
+        });
+    }
+
     /// Tells the others its news, and takes theirs.
     pub(super) fn trade(&mut self) -> Vec<Arc<News>> {
         if !self.news.items.is_empty() {
-            let mut shared = None;
-            for other in
-                self.all.0.lock().iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, &self.inbox))
-            {
-                let news = shared.get_or_insert_with(|| Arc::new(self.news.clone()));
+            let (news, all) = (Arc::new(std::mem::take(&mut self.news)), self.all.0.lock());
+            self.is_alone = all.len() == 1;
+            for other in all.iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, &self.inbox)) {
                 let (waiting, size) = &mut *other.lock();
                 if *size < MOST {
-                    *size += news.rows.len() + size_of_val(&news.items[..]) / size_of::<u32>();
+                    *size += news.store.effects.bytes() + size_of_val(&news.items[..]);
                     waiting.push(news.clone());
                 }
             }
-            self.news.items.clear();
-            self.news.touched.clear();
-            self.news.rows.clear();
         }
         std::mem::take(&mut *self.inbox.lock()).0
     }
 }
 
 impl News {
-    /// Adds a finding about the `n`th process.
-    pub(super) fn push(&mut self, n: usize, Finding { process, touched, key, row }: Finding<'_>) {
-        self.items.push(Item {
-            n,
-            process,
-            key,
-            touched: append(touched, &mut self.touched),
-            row: append(row, &mut self.rows),
-        });
+    /// Each with the number of its process.
+    pub(super) fn findings(&self) -> impl Iterator<Item = (usize, Cause<'_>, Known)> {
+        self.items
+            .iter()
+            .map(|item| (item.n, Cause { touched: &self.touched[item.touched.clone()], ..item.cause }, item.known))
     }
-
-    pub(super) fn findings(&self) -> impl Iterator<Item = (usize, Finding<'_>)> {
-        self.items.iter().cloned().map(|Item { n, process, key, touched, row }| {
-            (n, Finding { process, key, touched: &self.touched[touched], row: &self.rows[row] })
-        })
-    }
-}
-
-fn append<T: Copy>(items: &[T], out: &mut Vec<T>) -> Range<usize> {
-    out.extend_from_slice(items);
-    out.len() - items.len()..out.len()
 }

@@ -130,9 +130,9 @@ fn report<T>(run: &Run<T>, places: &[usize]) -> String {
     )
 }
 
-/// A line on a terminal that says how far it is.
+/// Says how far it is: every second in one line of a terminal, and once a minute in a log.
 struct Progress {
-    is_shown: bool,
+    is_terminal: bool,
     last: Instant,
     has_told: bool,
 }
@@ -147,14 +147,15 @@ impl Drop for Progress {
 
 impl Progress {
     fn new() -> Self {
-        Self { is_shown: io::stderr().is_terminal(), last: Instant::now(), has_told: false }
+        Self { is_terminal: io::stderr().is_terminal(), last: Instant::now(), has_told: false }
     }
 
     fn tell(&mut self, checked: &Checked, seeds: u64, faults: u64) {
-        if self.is_shown && self.last.elapsed() > Duration::from_secs(1) {
-            (self.last, self.has_told) = (Instant::now(), true);
+        let (seconds, start, end) = if self.is_terminal { (1, "\r", " ") } else { (60, "", "\n") };
+        if self.last.elapsed().as_secs() >= seconds {
+            (self.last, self.has_told) = (Instant::now(), self.is_terminal);
             // A terminal that is gone does not matter.
-            let _ = write!(io::stderr(), "\rof {seeds} seeds and {faults} faults: {checked} ");
+            let _ = write!(io::stderr(), "{start}of {seeds} seeds and {faults} faults: {checked}{end}");
         }
     }
 }

@@ -45,7 +45,7 @@ pub struct Judged {
 }
 
 /// A part of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Part {
     /// Its label, and the procedures that it is in with their variables.
     Control,
