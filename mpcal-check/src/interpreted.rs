@@ -145,8 +145,9 @@ impl Interpreted {
         if let Some(fault) = program.false_assumption().map_err(report)? {
             return Err(report(fault));
         }
-        let (questions, states) = (program.questions().map_err(report)?, program.initial().map_err(report)?);
+        let states = program.initial().map_err(report)?;
         let first = states.first().map_or_else(Vec::new, |state| state.processes.clone());
+        let questions = program.questions(&first).map_err(report)?;
         let mut shared = Shared {
             globals: program.globals().map(|_| Interner::default()).collect(),
             processes: first.iter().map(|_| Interner::default()).collect(),
@@ -200,9 +201,10 @@ impl Interpreted {
             Some(code) => code.initial.clone(),
             None => states.iter().map(|state| shared.row(&state.seen())).collect(),
         };
-        let beyond = shared.beyond().map(|_| 0);
-        shared.initial = rows.into_iter().flat_map(|row| row.into_iter().chain(beyond)).collect();
-        Ok(Self { shared: Arc::new(shared), exchange: Arc::default(), properties, shown: Shown::default() })
+        let mut shared = Arc::new(shared);
+        let initial = starts(&shared, rows).map_err(|why| format!("error: {why}"))?;
+        Arc::get_mut(&mut shared).expect("no thread has it yet").initial = initial;
+        Ok(Self { shared, exchange: Arc::default(), properties, shown: Shown::default() })
     }
 
     /// The names of what has to be true, each once.
@@ -334,6 +336,20 @@ impl Shared {
         let failure = fault.map(|fault| Failure::Step(told(&self.sources, &fault).into()));
         (touched, Outcomes { ways: ways.into_iter().map(way).collect(), failure, is_done: process.has_ended() })
     }
+}
+
+/// The initial states of the block that the specification may start in, one after the other.
+fn starts(shared: &Arc<Shared>, rows: Vec<Vec<u32>>) -> Result<Vec<u32>, String> {
+    let (engine, mut all) = (Engine::new(shared).map_err(|why| why.0)?, Vec::new());
+    for row in rows {
+        if engine.see(&row, |seen| shared.program.may_start(seen)).map_err(|fault| told(&shared.sources, &fault))? {
+            all.extend(row.into_iter().chain(shared.beyond().map(|_| 0)));
+        }
+    }
+    if all.is_empty() && !shared.first.is_empty() {
+        return Err("the specification has no initial state, so nothing would be checked".to_owned());
+    }
+    Ok(all)
 }
 
 /// What is wrong, and where.

@@ -24,6 +24,8 @@ pub struct Module {
     pub extends: Vec<Name>,
     /// Its units, without the region that `pcal.trans` owns.
     pub units: Vec<Unit>,
+    /// The units in that region, for whoever instantiates the module. Those of the model itself are never read.
+    pub translation: Vec<Unit>,
     /// Each module that is instantiated somewhere in it, also in a `LET` or in the block.
     pub instantiates: Vec<Name>,
 }

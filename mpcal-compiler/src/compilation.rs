@@ -349,7 +349,12 @@ impl Compilation {
         let Trees { model, normal } = self.normal()?;
         let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
         let procedures: Vec<_> = names.copies.iter().map(|copy| copy.name).collect();
-        let asked = crate::resolve::Asked { observed: &names.observed, procedures: &procedures, operators };
+        let asked = crate::resolve::Asked {
+            observed: &names.observed,
+            variables: &names.variables,
+            procedures: &procedures,
+            operators,
+        };
         let (module, block, configuration) = (&file.module, &file.block, self.configuration()?);
         let mut model =
             crate::resolve::resolve(&self.sources, module, modules, block, configuration, Some(&asked), out);
@@ -467,9 +472,9 @@ fn parse(
 ) -> Answer<Parsed> {
     Answer::find(|out| {
         let configuration = configuration.cloned().and_then(|file| sources.add(file));
-        let configuration = configuration.map(|file| crate::configuration::parse(file, out)).unwrap_or_default();
+        let mut configuration = configuration.map(|file| crate::configuration::parse(file, out)).unwrap_or_default();
         let (mut module, block) = crate::syntax::parse(sources.model(), out);
-        crate::root::append(&mut module, extensions, sources, out);
+        crate::root::append(&mut module, block.as_ref(), extensions, &mut configuration, loader, sources, out);
         let mut unsaid = Diagnostics::default();
         let modules = crate::load::load(&module, loader, sources, if block.is_some() { out } else { &mut unsaid });
         let seams = block.iter().flat_map(|block| crate::seam::parse(block, &modules, sources, out)).collect();

@@ -28,6 +28,8 @@ pub struct Configuration {
     pub check_deadlock: Option<bool>,
     /// Where it could not be read on.
     cut: Option<Span>,
+    /// Where it gives `defaultInitValue` another value than itself.
+    other_default: Option<Span>,
 }
 
 /// A name in a section of a configuration.
@@ -113,6 +115,12 @@ impl Configuration {
                     .help("check it with `mpcal-build tlc`"),
             );
         }
+        if let Some(span) = self.other_default {
+            out.push(
+                Diagnostic::error("configuration", span, "`defaultInitValue` is supported only as a model value")
+                    .help("write `defaultInitValue = defaultInitValue`, and give the variables initial values"),
+            );
+        }
         for Named { section, name, span } in &self.named {
             let role = match *section {
                 "INVARIANT" | "INVARIANTS" => Role::Invariant,
@@ -179,6 +187,9 @@ pub fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
             match parser.symbol() {
                 Some("=") => match parser.value(0) {
                     Some(value) => {
+                        if word == "defaultInitValue" && !matches!(&value, Literal::Model(name) if **name == *word) {
+                            found.other_default = Some(token.span);
+                        }
                         found.given.insert(word.into(), value);
                     }
                     None => {

@@ -9,6 +9,7 @@ use crate::ast::{Module, Name, Unit};
 use crate::community;
 use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::operators::STANDARD_MODULES;
+use crate::pluscal::{find_region, TLA};
 use crate::source::{Source, Sources, MAX_BYTES};
 use crate::symbol::Symbol;
 use crate::syntax;
@@ -84,7 +85,10 @@ impl Load<'_, '_> {
             self.out.push(Diagnostic::error("module-not-found", name.span, message));
             return;
         };
-        let module = syntax::parse_module(&source, self.out);
+        let mut module = syntax::parse_module(&source, self.out);
+        if let Some(region) = find_region(&source, TLA) {
+            syntax::parse_translation(&source, region, &mut module);
+        }
         match &module.name {
             Some(found) if found.text != name.text => {
                 let message = format!("the file of module `{}` holds module `{}`", name.text, found.text);

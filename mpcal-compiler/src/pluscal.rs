@@ -53,7 +53,7 @@ use crate::source::{Source, Sources, Span};
 use crate::syntax::File;
 
 pub use observe::{observe, Names};
-pub use region::{has_markers, replace_region, PLUSCAL, TLA};
+pub use region::{find_region, has_markers, replace_region, PLUSCAL, TLA};
 pub use verify::verify;
 
 /// How deep statements may nest: `pcal.trans` 1.9 crashes beyond 31.

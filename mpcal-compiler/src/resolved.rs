@@ -7,7 +7,9 @@ pub(crate) mod mentions;
 mod questions;
 mod visit;
 
-pub use questions::{Clause, Formula, Given, Observation, Observed, Question, Questions, Role, Specification, Steps};
+pub use questions::{
+    Clause, Fair, Formula, Given, Observation, Observed, Question, Questions, Role, Specification, Steps,
+};
 
 use std::collections::HashMap;
 

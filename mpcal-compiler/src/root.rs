@@ -1,11 +1,15 @@
-//! A module that is checked in place of the model, because it extends it: `MC.tla`, with values for constants and more questions.
+//! A module that is checked in place of the model, because it extends or instantiates it: `MC.tla`, with values for constants and
+//! more questions.
 //!
 //! In: a file without a block. Out: the file that has one, and the modules on the way there.
 
+mod instance;
+
 use std::collections::HashMap;
 
-use crate::ast::{Module, Unit};
+use crate::ast::{Block, Module, Unit};
 use crate::compilation::Compilation;
+use crate::configuration::Configuration;
 use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::load::{Loader, MAX_CHAIN};
 use crate::pluscal::{has_markers, TLA};
@@ -13,7 +17,7 @@ use crate::source::{Source, Sources};
 use crate::symbol::Symbol;
 use crate::syntax;
 
-/// The model that a file is or extends, and the files that extend the model, each after those that it extends.
+/// The model that a file is, extends or instantiates, and the files on the way there, each after those that it extends.
 pub fn find_model(root: Source, loader: &Loader<'_>) -> (Source, Vec<Source>) {
     let mut cx = Search { loader, reaches: HashMap::new(), model: None, extensions: Vec::new() };
     if !syntax::has_block(&root) {
@@ -40,32 +44,60 @@ impl Search<'_> {
         if has_markers(&source, TLA) {
             return false;
         }
+        let module = syntax::parse_module(&source, &mut Diagnostics::default());
         let mut reaches = false;
-        for name in syntax::parse_module(&source, &mut Diagnostics::default()).extends {
-            if !self.reaches.contains_key(&name.text) {
-                self.reaches.insert(name.text, false);
-                let file = (self.loader)(&name.text).filter(|_| depth < MAX_CHAIN);
-                let found = file.is_some_and(|(path, text)| self.visit(Source::new(path, text), depth + 1));
-                self.reaches.insert(name.text, found);
-            }
-            reaches |= self.reaches[&name.text];
+        module.extends.iter().for_each(|name| reaches |= self.follow(name.text, depth));
+        // Further in, an instance would hide names from the configuration.
+        if !reaches && depth == 0 {
+            reaches = module
+                .units
+                .iter()
+                .filter_map(instance::unnamed)
+                .any(|instance| self.follow(instance.module.text, depth));
         }
         self.extensions.extend(reaches.then_some(source));
         reaches
     }
+
+    /// Whether the module with a name leads to the model.
+    fn follow(&mut self, name: Symbol, depth: usize) -> bool {
+        if let Some(reaches) = self.reaches.get(&name) {
+            return *reaches;
+        }
+        self.reaches.insert(name, false);
+        let file = (self.loader)(&name).filter(|_| depth < MAX_CHAIN);
+        let reaches = file.is_some_and(|(path, text)| self.visit(Source::new(path, text), depth + 1));
+        self.reaches.insert(name, reaches);
+        reaches
+    }
 }
 
-/// Appends modules to the one that they extend, which is what `EXTENDS` means.
-pub fn append(own: &mut Module, extensions: Vec<Source>, sources: &mut Sources, out: &mut Diagnostics) {
+/// Appends modules to the one that they extend, which is what `EXTENDS` means. An `INSTANCE` adds overrides to the configuration.
+pub fn append(
+    own: &mut Module,
+    block: Option<&Block>,
+    extensions: Vec<Source>,
+    configuration: &mut Configuration,
+    loader: &Loader<'_>,
+    sources: &mut Sources,
+    out: &mut Diagnostics,
+) {
     let mut merged: Vec<_> = own.name.iter().map(|name| name.text).collect();
     for source in extensions {
         let Some(source) = sources.add(source) else { continue };
-        let module = syntax::parse_module(source, out);
+        let (mut module, is_translation) = (syntax::parse_module(source, out), translation_mark(source).is_some());
+        match instance::take(&mut module, &merged) {
+            Some(instance) => {
+                let model = instance::units(own, block, loader, sources);
+                instance::substitute(&mut module, &instance, &model, configuration, out);
+            }
+            None if is_translation => {}
+            None => module.units.iter().for_each(|unit| refuse_variables(unit, out)),
+        }
         merged.extend(module.name.map(|name| name.text));
         own.extends.extend(module.extends.into_iter().filter(|name| !merged.contains(&name.text)));
-        // A translation is not read, wherever it appears.
-        if translation_mark(source).is_none() {
-            module.units.iter().for_each(|unit| refuse_variables(unit, out));
+        // The translation of the model is not read, wherever it appears.
+        if !is_translation {
             own.units.extend(module.units);
             own.instantiates.extend(module.instantiates);
         }

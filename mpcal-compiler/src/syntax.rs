@@ -159,6 +159,17 @@ pub fn parse_module(source: &Source, out: &mut Diagnostics) -> Module {
     module::parse_module(source, &lexed.tokens, out)
 }
 
+/// Adds the TLA+ translation in a region of a file to its module, unless it cannot be read.
+pub fn parse_translation(source: &Source, region: Range<usize>, module: &mut Module) {
+    let mut tokens = lex(source, region.start, lex::Until::TextEnd, &mut Diagnostics::default()).tokens;
+    tokens.retain(|token| source.range(token.span).end <= region.end);
+    let cx = tokens::Context::new(source);
+    if let Ok((_, units)) = module::definitions(tokens::Tokens::new(&cx, &tokens, false)) {
+        module.translation = units;
+        module.instantiates.extend(module::instantiated(source, &tokens));
+    }
+}
+
 /// The byte at which `--mpcal Name {` starts.
 fn find_block(text: &str) -> Option<usize> {
     headers(text).next().map(|header| header.start)

@@ -20,7 +20,7 @@ Examples:
 
 Exits 1 if TLC finds an error, which is shown in terms of the model. Translates first, as `mpcal-build tla` does.")]
 pub(super) struct Tlc {
-    /// The model, or a module that extends it.
+    /// The model, or a module that extends or instantiates it.
     file: PathBuf,
     /// The tools of TLA+; otherwise TLA2TOOLS_JAR names them.
     #[arg(long, value_name = "JAR")]

@@ -33,7 +33,7 @@ Explores the model as it is written: no Java, no translation. Counts states as T
 if something is wrong, and shows how it comes about; 130 after Ctrl-C, with what was found until then. With `--message-format
 json`, standard error also tells how far it is.")]
 pub(super) struct Verify {
-    /// The model, or a module that extends it.
+    /// The model, or a module that extends or instantiates it.
     file: PathBuf,
     /// Explore the generated Rust instead of interpreting the model. Cargo builds it first: for minutes the first time, then
     /// only when the model has changed.

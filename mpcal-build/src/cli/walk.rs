@@ -18,7 +18,7 @@ Examples:
 Shows a state and the steps that lead from it. Answer with the number of a step; `b` goes back, `s` shows the whole state,
 `q` ends it. Invariants of the configuration are looked at in each state: nothing follows one that violates them.")]
 pub(super) struct Walk {
-    /// The model, or a module that extends it.
+    /// The model, or a module that extends or instantiates it.
     file: PathBuf,
 }
 

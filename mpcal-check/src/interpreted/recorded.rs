@@ -59,7 +59,9 @@ impl State {
 impl Interpreted {
     /// The states that a run can start in.
     pub(crate) fn first(&self) -> Result<Vec<State>, String> {
-        let states = self.shared.program.initial().map_err(|fault| told(&self.shared.sources, &fault))?;
+        let mut states = self.shared.program.initial().map_err(|fault| told(&self.shared.sources, &fault))?;
+        // `Interpreted::new` has reported what cannot be evaluated.
+        states.retain(|state| self.shared.program.may_start(&state.seen()) == Ok(true));
         let digests = Rc::new(RefCell::new(Digests::default()));
         let state = |state: mpcal_compiler::interpret::State| {
             let keys = state

@@ -11,7 +11,7 @@ use mpcal_values::Value;
 use super::bounds::Bound;
 use super::evaluate::{Eval, Fault, Run};
 use super::judge::Seen;
-use super::program::{operators_that, Program};
+use super::program::{operators_that, Process, Program};
 use crate::ast::Quantifier;
 use crate::operators::Op;
 use crate::resolved::{Binding, BoundId, Clause, Expr, ExprKind, Formula, Given, Role};
@@ -80,16 +80,14 @@ const MAX_PARTS: usize = 10_000;
 const MAX_DEPTH: usize = 300;
 
 impl Program {
-    /// What is asked.
+    /// What is asked, given the processes of any state.
     ///
     /// # Errors
     /// If a set of values in a property cannot be evaluated, or a temporal formula appears where a value is expected.
-    pub fn questions(&self) -> Result<Vec<Asked>, Fault> {
-        let first = self.initial()?.into_iter().next();
-        let processes = first.iter().flat_map(|state| &state.processes);
+    pub fn questions(&self, processes: &[Process]) -> Result<Vec<Asked>, Fault> {
         let cx = Unfolder {
             program: self,
-            identifiers: Value::Set(processes.map(|process| process.id.clone()).collect()),
+            identifiers: Value::Set(processes.iter().map(|process| process.id.clone()).collect()),
             is_temporal: operators_that(&self.model, mentions_time),
             part_count: Cell::new(0),
         };

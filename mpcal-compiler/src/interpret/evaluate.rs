@@ -42,6 +42,8 @@ pub(super) struct Run<'r> {
     /// Whether this path has changed the process.
     has_moved: bool,
     pub(super) plan: Vec<usize>,
+    /// The elements that the latest path had to choose from, by the number of the choice.
+    pub(super) options: Vec<Vec<Value>>,
     pub(super) trace: Vec<(usize, usize)>,
     /// By name; what a name stood for comes back when its scope ends.
     bounds: RefCell<Bounds<'r>>,
@@ -153,6 +155,7 @@ impl<'r> Run<'r> {
             parts: RefCell::default(),
             branches: None,
             plan: Vec::new(),
+            options: Vec::new(),
             trace: Vec::new(),
             bounds: RefCell::new(Bounds::new(program.model.bounds.len())),
             mapped: None,

@@ -91,7 +91,7 @@ impl Program {
             matches!(self.place(id), Place::Observed(observation) if observation.looks_into_procedures())
         };
         let mut fair = questions.specification.iter().flat_map(|specification| &specification.fair);
-        fair.any(|(steps, _)| matches!(steps, Steps::Inside(..)))
+        fair.any(|fair| matches!(fair.steps, Steps::Inside(..)))
             || self.model.operators.iter().any(|operator| operator.body.any(&mut looks_inside))
             || questions.exprs_mut().iter().any(|e| e.any(&mut looks_inside))
             || questions.all.iter().any(|question| question.role == Role::Symmetry)

@@ -120,6 +120,15 @@ impl Program {
         run.judged(holds)
     }
 
+    /// Whether the specification may start in one of the [initial](Self::initial) states of the block.
+    ///
+    /// # Errors
+    /// If that cannot be evaluated.
+    pub fn may_start(&self, state: &Seen<'_>) -> Result<bool, Fault> {
+        let mut all = self.specification().into_iter().flat_map(|specification| &specification.initially);
+        all.try_fold(true, |may, e| Ok(may && Run::of_states(self, state, None).truth(e)?))
+    }
+
     /// Whether the specification allows a step from a state that changes nothing, besides those of the block.
     #[must_use]
     pub fn may_idle(&self, state: &Seen<'_>) -> Judged {
@@ -158,7 +167,7 @@ impl Program {
     }
 
     /// What `pc` is for a process.
-    fn program_counter(&self, process: &Process) -> Value {
+    pub(super) fn program_counter(&self, process: &Process) -> Value {
         let Pc::At(label) = process.pc else { return Value::Str("Done".into()) };
         let labels = match process.stack.last() {
             None => self.names.labels.get(process.of),

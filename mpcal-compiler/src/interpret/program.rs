@@ -251,8 +251,10 @@ impl Program {
                 None => return Fairness::Unfair,
             },
         };
-        let added = specification.fair.iter().filter(|(fair, _)| *fair == steps);
-        let added = added.map(|(_, is_strong)| if *is_strong { Fairness::Strong } else { Fairness::Weak });
+        let added = specification.fair.iter().filter(|fair| {
+            fair.steps == steps && fair.except.iter().all(|label| label.value() != self.program_counter(process))
+        });
+        let added = added.map(|fair| if fair.is_strong { Fairness::Strong } else { Fairness::Weak });
         let all: Vec<_> = added.chain(Some(declared).filter(|_| specification.extends)).collect();
         let strongest = [Fairness::Strong, Fairness::Weak].into_iter().find(|fairness| all.contains(fairness));
         strongest.unwrap_or(Fairness::Unfair)
@@ -262,7 +264,7 @@ impl Program {
     #[must_use]
     pub fn is_fair(&self) -> bool {
         match self.specification() {
-            Some(own) => own.extends && self.model.is_fair || own.fair.iter().any(|(steps, _)| *steps == Steps::All),
+            Some(own) => own.extends && self.model.is_fair || own.fair.iter().any(|fair| fair.steps == Steps::All),
             None => self.model.is_fair,
         }
     }

@@ -174,6 +174,17 @@ impl<'r> Run<'r> {
         Ok(chosen)
     }
 
+    /// Chooses an element. A path that is the same as the one before it so far has the same set, which is not evaluated again.
+    fn pick(&mut self, set: &'r Expr) -> Result<Value, Stop> {
+        let at = self.trace.len();
+        if at >= self.plan.len() || self.counts.is_some() || self.recorded.is_some() {
+            self.options.resize_with(at + 1, Vec::new);
+            self.options[at] = self.elements(set)?;
+        }
+        let chosen = self.choose(self.options[at].len())?;
+        Ok(self.options[at][chosen].clone())
+    }
+
     pub(super) fn block(&mut self, block: &'r Block) -> Result<(), Stop> {
         self.steps(&block.steps)?;
         match &block.end {
@@ -232,11 +243,7 @@ impl<'r> Run<'r> {
             let value = match &self.program.model.variable(*local).initial {
                 Initial::None => Value::DEFAULT_INIT,
                 Initial::Value(e) => self.eval(e)?,
-                Initial::Element(e) => {
-                    let all = self.elements(e)?;
-                    let chosen = self.choose(all.len())?;
-                    all[chosen].clone()
-                }
+                Initial::Element(e) => self.pick(e)?,
             };
             self.frame_mut().insert(*local, value);
         }
@@ -320,9 +327,8 @@ impl<'r> Run<'r> {
                 self.bind(*bound, Bound::Value(Ok(value)));
             }
             Step::Pick { bound, set } => {
-                let all = self.elements(set)?;
-                let chosen = self.choose(all.len())?;
-                self.bind(*bound, Bound::Value(Ok(all[chosen].clone())));
+                let element = self.pick(set)?;
+                self.bind(*bound, Bound::Value(Ok(element)));
             }
             Step::Read { bound, parameter, indices, span } => {
                 let value = self.read(*parameter, indices)?.map_err(|fault| self.used_at(*parameter, *span, fault));

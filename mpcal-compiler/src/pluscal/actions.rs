@@ -90,6 +90,11 @@ struct Actor {
     procedure: Option<usize>,
 }
 
+/// Whether a process can leave its first label.
+pub(super) fn pc_varies(lowered: &Lowered) -> bool {
+    !lowered.procedures.is_empty() || !lowered.processes.iter().all(|p| stays(&p.sections))
+}
+
 impl<'l> Translator<'l> {
     fn new(sources: &'l Sources, lowered: &'l Lowered, defined: Vec<String>) -> Self {
         let is_alone = lowered.processes.iter().any(|p| matches!(p.selves, Initial::None));
@@ -102,8 +107,7 @@ impl<'l> Translator<'l> {
             }
         };
         add(&lowered.model.globals, Of::All, &mut all);
-        let has_pc = !lowered.procedures.is_empty()
-            || !lowered.processes.iter().all(|p| stays(&p.sections))
+        let has_pc = pc_varies(lowered)
             || defined
                 .iter()
                 .any(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "pc"))

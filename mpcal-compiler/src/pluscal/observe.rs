@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use super::actions::pc_varies;
 use super::lower::{self, Bound};
 use super::scope::Scope;
 use crate::ast::Module;
@@ -21,6 +22,8 @@ type Labels = HashMap<Symbol, Symbol>;
 pub struct Names {
     /// Variables that are no global ones of the block.
     pub observed: Vec<Observed>,
+    /// All variables, except a `pc` that never changes.
+    pub variables: Vec<Symbol>,
     /// For each process, the labels of its own body.
     pub labels: Vec<Labels>,
     /// Procedures as they are copied for some callers.
@@ -93,6 +96,10 @@ pub fn observe(
         let labels = labels(&normal.procedures[copy.of.index()].sections, &copy.sections);
         names.copies.push(Copy { name: copy.name, of: copy.of, refs, labels });
     }
+    names.variables.extend(model.globals.iter().map(|global| model.variable(*global).name));
+    names.variables.extend(names.observed.iter().map(|observed| observed.name));
+    names.variables.extend(pc_varies(&lowered).then(|| Symbol::from("pc")));
+    names.variables.extend((!lowered.procedures.is_empty()).then(|| Symbol::from("stack")));
     let common =
         [("pc", Observation::ProgramCounter), ("ProcSet", Observation::Identifiers), ("vars", Observation::Everything)];
     names.observed.extend(common.map(|(name, what)| Observed { name: name.into(), what }));

@@ -1,7 +1,10 @@
 //! The regions of the file that translations go into.
 
+use std::ops::Range;
+
 use crate::diagnostic::{Diagnostic, Diagnostics};
 use crate::source::{Source, Span};
+use crate::syntax::lex::{markers, BEGIN_TRANSLATION, END_TRANSLATION};
 
 /// The markers of a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,7 +17,7 @@ pub struct Region {
 pub const PLUSCAL: Region = Region { begin: "\\* BEGIN PLUSCAL TRANSLATION", end: "\\* END PLUSCAL TRANSLATION" };
 
 /// Where TLA+ goes: that of `pcal.trans`.
-pub const TLA: Region = Region { begin: "\\* BEGIN TRANSLATION", end: "\\* END TRANSLATION" };
+pub const TLA: Region = Region { begin: BEGIN_TRANSLATION, end: END_TRANSLATION };
 
 /// The text of the file with `translation` between the markers. Everything else stays, byte for
 /// byte; line endings of the file are used for the new lines.
@@ -81,11 +84,17 @@ pub fn has_markers(source: &Source, region: Region) -> bool {
     [region.begin, region.end].iter().any(|marker| lines(source, marker).next().is_some())
 }
 
+/// The bytes from one marker of a region to the other.
+pub fn find_region(source: &Source, region: Region) -> Option<Range<usize>> {
+    let begin = lines(source, region.begin).next()?;
+    Some(begin..lines(source, region.end).find(|end| *end > begin)?)
+}
+
 /// The lines that start with a marker.
 fn lines<'s>(source: &'s Source, marker: &'s str) -> impl Iterator<Item = usize> + 's {
     let starts_line =
         |at: &usize| source.text[..*at].rsplit('\n').next().is_some_and(|before| before.trim().is_empty());
-    source.text.match_indices(marker).map(|(at, _)| at).filter(starts_line)
+    markers(&source.text, marker).filter(starts_line)
 }
 
 /// The only line that starts with a marker.

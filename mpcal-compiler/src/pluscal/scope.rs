@@ -10,6 +10,7 @@ use crate::ast::{Binding, Block, Expr, ExprKind, Module, Name, Unit};
 use crate::operators::{extended_by, OPERATORS, STANDARD_MODULES};
 use crate::source::{Source, Sources, Span};
 use crate::symbol::Symbol;
+use crate::syntax::lex::{is_marker, markers, BEGIN_TRANSLATION, END_TRANSLATION};
 
 /// Where a name comes from.
 #[derive(Clone, Debug)]
@@ -124,19 +125,19 @@ impl Scope {
 
     /// Every word and string outside the two regions that are written anew.
     fn read_words(&mut self, source: &Source) {
-        let ends = source.text.contains("\\* END TRANSLATION");
+        let ends = markers(&source.text, END_TRANSLATION).next().is_some();
         let (mut inside, mut ours) = (false, false);
         for line in source.text.lines() {
             let text = line.trim_start();
-            inside |= ends && text.starts_with("\\* BEGIN TRANSLATION");
-            ours |= text.starts_with("\\* BEGIN PLUSCAL TRANSLATION");
+            inside |= ends && is_marker(text, BEGIN_TRANSLATION);
+            ours |= is_marker(text, "\\* BEGIN PLUSCAL TRANSLATION");
             if !inside && !ours {
                 let is_word = |c: char| c.is_alphanumeric() || c == '_';
                 self.words.extend(line.split(|c| !is_word(c)).filter(|w| !w.is_empty()).map(str::to_owned));
                 self.strings.extend(line.split('"').skip(1).step_by(2).map(str::to_owned));
             }
-            inside &= !text.starts_with("\\* END TRANSLATION");
-            ours &= !text.starts_with("\\* END PLUSCAL TRANSLATION");
+            inside &= !is_marker(text, END_TRANSLATION);
+            ours &= !is_marker(text, "\\* END PLUSCAL TRANSLATION");
         }
     }
 
@@ -159,7 +160,7 @@ impl Scope {
 
 /// The byte at which `pcal.trans` writes what it makes of the algorithm.
 fn translation(source: &Source, block: &Block) -> usize {
-    let found = source.text.find("\\* BEGIN TRANSLATION");
+    let found = markers(&source.text, BEGIN_TRANSLATION).next();
     found.or_else(|| source.text.find("\\* END PLUSCAL TRANSLATION")).unwrap_or(source.range(block.span).end)
 }
 

@@ -52,6 +52,11 @@ impl<'a> Resolver<'a, '_> {
                         constants.push((constant, arity));
                     }
                 }
+                for (name, _) in
+                    instance.with.iter().filter(|(name, _)| constants.iter().all(|(c, _)| c.text != name.text))
+                {
+                    self.undeclared(instance, name);
+                }
                 for (constant, arity) in &constants {
                     let e = given(instance, constant);
                     values.push(match arity {
@@ -92,7 +97,7 @@ impl<'a> Resolver<'a, '_> {
                 found.extend(self.declared(extended));
             }
         }
-        for unit in &module.units {
+        for unit in module.units.iter().chain(&module.translation) {
             match unit {
                 Unit::Constants(list) => found.extend(list.iter().map(|(n, arity)| (n, *arity))),
                 Unit::Variables(list) => found.extend(list.iter().map(|n| (n, 0))),

@@ -94,7 +94,7 @@ impl<'a> Resolver<'a, '_> {
         for extended in &module.extends {
             self.extend(id, extended, with);
         }
-        for unit in &module.units {
+        for unit in module.units.iter().chain(module.translation.iter().filter(|_| with.is_some())) {
             self.declare(id, unit, with);
         }
         self.open.pop();
@@ -321,13 +321,24 @@ impl<'a> Resolver<'a, '_> {
     /// Reports what `WITH` substitutes and the module does not declare, if all of that module is known.
     fn check_with(&mut self, made: EnvId, instance: &ModuleInstance) {
         let Env { items, standard, .. } = &self.envs[made.0];
-        for (name, _) in instance.with.iter().filter(|(name, _)| !items.contains_key(&name.text)) {
-            let has_translation = self.source.files().skip(1).any(|file| has_markers(file, TLA));
-            if !has_translation && standard.iter().all(|module| STANDARD_MODULES.contains(&&**module)) {
-                let message = format!("module `{}` declares no `{}`", instance.module.text, name.text);
-                self.out.push(Diagnostic::error("unknown-name", name.span, message));
-            }
+        if self.modules.iter().any(|module| self.is_untranslated(module))
+            || standard.iter().any(|module| !STANDARD_MODULES.contains(&&**module))
+        {
+            return;
         }
+        let unknown: Vec<_> = instance.with.iter().filter(|(name, _)| !items.contains_key(&name.text)).collect();
+        unknown.into_iter().for_each(|(name, _)| self.undeclared(instance, name));
+    }
+
+    pub(super) fn undeclared(&mut self, instance: &ModuleInstance, name: &Name) {
+        let message = format!("module `{}` declares no `{}`", instance.module.text, name.text);
+        self.out.push(Diagnostic::error("unknown-name", name.span, message));
+    }
+
+    /// Whether a module has a place for a translation, but no translation in it.
+    fn is_untranslated(&self, module: &Module) -> bool {
+        module.translation.is_empty()
+            && module.name.as_ref().is_some_and(|name| has_markers(self.source.file(name.span), TLA))
     }
 
     /// The view of a module that a `LET` instantiates under a name: these constants are parameters of what it
@@ -363,7 +374,7 @@ impl<'a> Resolver<'a, '_> {
                 Some(Item::Imported(from)) => env = *from,
                 Some(Item::Implicit) => env = self.envs[env.0].outer?,
                 Some(item) => return Some((env, item.clone())),
-                // A translation, which is not read, may have declared it.
+                // A translation that is still to be made may declare it.
                 None if let Some((_, e)) = self.envs[env.0].with.iter().find(|(known, _)| *known.text == *name) => {
                     return Some((env, Item::Substituted(e)));
                 }

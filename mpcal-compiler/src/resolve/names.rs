@@ -319,8 +319,7 @@ impl Resolver<'_, '_> {
         } else if let Some(op) = operators::call(name) {
             diagnostic = self.should_extend(diagnostic, op.module);
         } else if self.is_instantiated(self.env) && has_markers(self.source.file(span), TLA) {
-            diagnostic =
-                diagnostic.because("it may be defined in the translation of this module, which only TLC reads");
+            diagnostic = diagnostic.because("the translation of this module may be missing or out of date");
         } else if let Some(module) = self.missing_module_here() {
             diagnostic = diagnostic.because(format!("it may be defined in module `{module}`, which was not found"));
         } else {

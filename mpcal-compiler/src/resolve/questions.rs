@@ -9,8 +9,7 @@ use crate::ast::{self, ExprKind as A, Name, Quantifier};
 use crate::diagnostic::Diagnostic;
 use crate::operators::Op;
 use crate::resolved::{
-    Clause, ExprKind, Formula, Given, Observation, Observed, OperatorId, Question, Questions, Role, Specification,
-    VariableKind,
+    Clause, ExprKind, Formula, Given, Observation, Observed, OperatorId, Question, Questions, Role, VariableKind,
 };
 use crate::source::Span;
 use crate::symbol::Symbol;
@@ -19,6 +18,8 @@ use crate::symbol::Symbol;
 pub struct Asked<'a> {
     /// The names, besides those of the block's global variables.
     pub observed: &'a [Observed],
+    /// The variables of the translation that can change.
+    pub variables: &'a [Symbol],
     /// The procedures of the translation.
     pub procedures: &'a [Symbol],
     /// The operators that ask, with the places where the configuration names them.
@@ -55,17 +56,20 @@ impl<'a> Resolver<'a, '_> {
                 // That of the translation says what the block says.
                 Role::Specification if is_of_translation("Spec") => continue,
                 Role::Specification => {
-                    specification = Some(self.specification(&self.overridden(*name), *at, asked.procedures));
+                    specification = Some(self.specification(&self.overridden(*name), *at, asked));
                     continue;
                 }
-                Role::Init | Role::Next => {
-                    let (section, own) = if *role == Role::Init { ("INIT", "Init") } else { ("NEXT", "Next") };
-                    if is_of_translation(own) {
-                        // Nothing is fair.
-                        specification = Some(Specification::default());
-                        continue;
-                    }
-                    let message = format!("`{section}` is supported for the block's own `{own}` only");
+                // Nothing is fair.
+                Role::Init | Role::Next if is_of_translation(if *role == Role::Init { "Init" } else { "Next" }) => {
+                    specification.get_or_insert_default();
+                    continue;
+                }
+                Role::Init => {
+                    specification = Some(self.init(&self.overridden(*name), *at, asked));
+                    continue;
+                }
+                Role::Next => {
+                    let message = "`NEXT` is supported for the block's own `Next` only";
                     let help = "name a `SPECIFICATION`, or check it with `mpcal-build tlc`";
                     self.out.push(Diagnostic::error("configuration", *at, message).help(help));
                     continue;
@@ -215,10 +219,7 @@ impl<'a> Resolver<'a, '_> {
         let (env, d) = match found {
             Some((env, Item::Definition(d, _))) if parts.depth < MAX_DEPTH && takes_values(d) => (env, d),
             _ if self.find(env, name).is_none() => {
-                return self.refuse(
-                    e,
-                    "the module does not define this, except perhaps in a translation, which only TLC reads",
-                );
+                return self.refuse(e, "the module does not define this; if it has an algorithm, its translation is missing or cannot be read");
             }
             _ => return self.whole(e, parts),
         };

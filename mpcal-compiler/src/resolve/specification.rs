@@ -1,15 +1,16 @@
-//! A specification that a module makes of the steps of the block: with other fairness, and with steps that change nothing.
+//! A specification that a module makes of the steps of the block: with fewer initial states, other fairness, and steps that change nothing.
 //!
 //! ```text
 //! Idle == pc[0] = "wait" /\ UNCHANGED vars
-//! LiveSpec == Init /\ [][Next \/ Idle]_vars /\ \A self \in 1..3 : WF_vars(client(self))
+//! LiveSpec == Init /\ x > 0 /\ [][Next \/ Idle]_vars /\ \A self \in 1..3 : WF_vars(client(self))
 //! ```
 
 use super::modules::{EnvId, Item};
-use super::Resolver;
+use super::{Asked, Resolver};
 use crate::ast::{self, ExprKind as A, Quantifier};
 use crate::diagnostic::Diagnostic;
-use crate::resolved::{Initial, Process, Specification, Steps};
+use crate::operators::Op;
+use crate::resolved::{ExprKind, Fair, Initial, Process, Specification, Steps};
 use crate::source::Span;
 use crate::symbol::Symbol;
 
@@ -19,8 +20,7 @@ const MAX_DEPTH: usize = 20;
 /// Takes a specification apart.
 struct Parts<'p> {
     found: Specification,
-    /// The procedures of the translation.
-    procedures: &'p [Symbol],
+    asked: &'p Asked<'p>,
     /// How many definitions we are in.
     depth: usize,
     /// Whether it has where the block starts, and what it does.
@@ -29,15 +29,25 @@ struct Parts<'p> {
 }
 
 impl<'a> Resolver<'a, '_> {
-    pub(super) fn specification(&mut self, name: &Symbol, at: Span, procedures: &[Symbol]) -> Specification {
+    pub(super) fn specification(&mut self, name: &Symbol, at: Span, asked: &Asked<'_>) -> Specification {
+        self.split(name, at, asked, |parts| parts.found.extends || parts.has_init && parts.has_next)
+    }
+
+    /// The specification of `INIT name NEXT Next`.
+    pub(super) fn init(&mut self, name: &Symbol, at: Span, asked: &Asked<'_>) -> Specification {
+        self.split(name, at, asked, |Parts { found, has_init, has_next, .. }| {
+            *has_init && !has_next && !found.extends && found.fair.is_empty()
+        })
+    }
+
+    fn split(&mut self, name: &Symbol, at: Span, asked: &Asked<'_>, is_whole: fn(&Parts<'_>) -> bool) -> Specification {
         let found = Specification::default();
-        let mut parts = Parts { found, procedures, depth: 0, has_init: false, has_next: false };
+        let mut parts = Parts { found, asked, depth: 0, has_init: false, has_next: false };
         if let Some((env, d)) = self.asked_for(name, at) {
             let place = self.enter_module(env);
             self.part(&d.body, &mut parts);
             self.leave_module(place);
-            let is_whole = parts.has_init && parts.has_next;
-            if !(parts.found.extends || is_whole) {
+            if !is_whole(&parts) {
                 self.unlike_the_block(&d.body);
             }
         }
@@ -58,12 +68,13 @@ impl<'a> Resolver<'a, '_> {
                     parts.depth -= 1;
                     self.leave_module(place);
                 }
-                None => self.unlike_the_block(e),
+                None => self.condition(e, parts),
             },
             A::Prefix("[]", inner) => match &inner.kind {
-                A::Action(true, next, subscript) if self.is_of_translation(subscript, "vars") => self.next(next, parts),
+                A::Action(true, next, subscript) if self.is_everything(subscript, parts) => self.next(next, parts),
                 _ => self.unlike_the_block(e),
             },
+            _ if !has_fairness(e) => self.condition(e, parts),
             A::Quantified(Quantifier::ForAll, bindings, body) => match &bindings[..] {
                 [ast::Binding { names, set: Some(set), tuple: false }] if names.len() == 1 => {
                     let set = self.text(set.span);
@@ -81,15 +92,30 @@ impl<'a> Resolver<'a, '_> {
         }
     }
 
+    /// A conjunct about the first state.
+    fn condition(&mut self, e: &ast::Expr, parts: &mut Parts<'_>) {
+        let condition = self.expr(e);
+        let speaks_of_more = |kind: &ExprKind| {
+            kind.is_temporal()
+                || matches!(kind, ExprKind::Opaque(..))
+                || matches!(kind, ExprKind::Builtin(op, _) if matches!(op.id, Op::Prime | Op::Unchanged))
+        };
+        match condition.any(&mut |e| speaks_of_more(&e.kind)) {
+            true => self.unlike_the_block(e),
+            false => parts.found.initially.push(condition),
+        }
+    }
+
     /// `WF_vars(Name(id))` and conjunctions of these, where `is_own` says whether it is the identifier of a process.
     fn fair(&mut self, e: &ast::Expr, parts: &mut Parts<'_>, is_own: &dyn Fn(&Self, &Initial, &ast::Expr) -> bool) {
         if let A::Junction(true, items) = &e.kind {
             return items.iter().for_each(|item| self.fair(item, parts, is_own));
         }
         let A::Fair(is_strong, subscript, action) = &e.kind else { return self.unlike_the_block(e) };
-        if !self.is_of_translation(subscript, "vars") {
+        if !self.is_everything(subscript, parts) {
             return self.unlike_the_block(e);
         }
+        let (action, except) = self.guarded(action).unwrap_or((action, Vec::new()));
         let processes = || self.model.processes.iter();
         let steps: Vec<Steps> = match &action.kind {
             A::Name(_) if self.is_of_translation(action, "Next") && !is_strong => vec![Steps::All],
@@ -99,7 +125,7 @@ impl<'a> Resolver<'a, '_> {
             }
             A::Apply(name, args) if args.len() == 1 => {
                 let own = processes().filter(|p| is_own(self, &p.selves, &args[0]));
-                if parts.procedures.contains(&name.text) {
+                if parts.asked.procedures.contains(&name.text) {
                     own.map(|p| Steps::Inside(p.name, name.text)).collect()
                 } else {
                     own.filter(|p| p.name == name.text).map(|p| Steps::Of(p.name)).collect()
@@ -110,7 +136,34 @@ impl<'a> Resolver<'a, '_> {
         if steps.is_empty() {
             return self.unlike_the_block(e);
         }
-        parts.found.fair.extend(steps.into_iter().map(|steps| (steps, *is_strong)));
+        parts.found.fair.extend(steps.into_iter().map(|steps| Fair {
+            steps,
+            except: except.clone(),
+            is_strong: *is_strong,
+        }));
+    }
+
+    /// The action and the labels of `pc[id] # "a" /\ Name(id)` or `pc[id] \notin {"a", "b"} /\ Name(id)`.
+    fn guarded<'e>(&self, e: &'e ast::Expr) -> Option<(&'e ast::Expr, Vec<Symbol>)> {
+        let A::Junction(true, items) = &e.kind else { return None };
+        let [guard, action] = &items[..] else { return None };
+        let (A::Infix(op, at, labels), A::Apply(_, id)) = (&guard.kind, &action.kind) else { return None };
+        let A::Index(pc, index) = &at.kind else { return None };
+        let ([index], [id]) = (&index[..], &id[..]) else { return None };
+        let labels = match (*op, &labels.kind) {
+            ("#", _) => std::slice::from_ref(&**labels),
+            ("\\notin", A::Set(labels)) => labels,
+            _ => return None,
+        };
+        let labels = labels.iter().map(|label| if let A::String(label) = label.kind { Some(label) } else { None });
+        let is_own = self.is_of_translation(pc, "pc") && self.text(index.span) == self.text(id.span);
+        is_own.then_some((action, labels.collect::<Option<_>>()?))
+    }
+
+    /// Whether an expression is `vars`, or a tuple of all variables.
+    fn is_everything(&self, e: &ast::Expr, parts: &Parts<'_>) -> bool {
+        let A::Tuple(items) = &e.kind else { return self.is_of_translation(e, "vars") };
+        parts.asked.variables.iter().all(|name| items.iter().any(|item| self.is_of_translation(item, name)))
     }
 
     /// A disjunct of what can happen.
@@ -118,7 +171,7 @@ impl<'a> Resolver<'a, '_> {
         match &e.kind {
             A::Junction(false, items) => items.iter().for_each(|item| self.next(item, parts)),
             A::Name(_) if self.is_of_translation(e, "Next") => parts.has_next = true,
-            _ if self.changes_nothing(e, 0) => {
+            _ if self.changes_nothing(e, parts, 0) => {
                 let idle = self.expr(e);
                 parts.found.idle.push(idle);
             }
@@ -127,21 +180,21 @@ impl<'a> Resolver<'a, '_> {
     }
 
     /// Whether an action says that nothing changes.
-    fn changes_nothing(&self, e: &ast::Expr, depth: usize) -> bool {
+    fn changes_nothing(&self, e: &ast::Expr, parts: &Parts<'_>, depth: usize) -> bool {
         match &e.kind {
-            A::Junction(true, items) => items.iter().any(|item| self.changes_nothing(item, depth)),
-            A::Junction(false, items) => items.iter().all(|item| self.changes_nothing(item, depth)),
-            A::Quantified(Quantifier::Exists, _, body) => self.changes_nothing(body, depth),
-            A::Prefix("UNCHANGED", all) => self.is_of_translation(all, "vars"),
+            A::Junction(true, items) => items.iter().any(|item| self.changes_nothing(item, parts, depth)),
+            A::Junction(false, items) => items.iter().all(|item| self.changes_nothing(item, parts, depth)),
+            A::Quantified(Quantifier::Exists, _, body) => self.changes_nothing(body, parts, depth),
+            A::Prefix("UNCHANGED", all) => self.is_everything(all, parts),
             A::Name(name) | A::Apply(ast::Name { text: name, .. }, _) if depth < MAX_DEPTH => {
-                self.defined(name).is_some_and(|(_, d)| self.changes_nothing(&d.body, depth + 1))
+                self.defined(name).is_some_and(|(_, d)| self.changes_nothing(&d.body, parts, depth + 1))
             }
             _ => false,
         }
     }
 
-    fn defined(&self, name: &str) -> Option<(EnvId, &'a ast::Definition)> {
-        match self.find(self.env, name) {
+    fn defined(&self, name: &Symbol) -> Option<(EnvId, &'a ast::Definition)> {
+        match self.find_overridden(self.env, *name) {
             Some((env, Item::Definition(d, _))) => Some((env, d)),
             _ => None,
         }
@@ -155,9 +208,17 @@ impl<'a> Resolver<'a, '_> {
     fn unlike_the_block(&mut self, e: &ast::Expr) {
         self.out.push(
             Diagnostic::error("configuration", e.span, "this part of the specification is not supported")
-                .because("it may have `Init`, `[][Next]_vars`, steps that change nothing, and processes that are fair")
+                .because("a specification is the block's `Init` and `Next`, with conditions on the first state, steps that change nothing, and fair processes")
                 .help("check it with `mpcal-build tlc`"),
         );
+    }
+}
+
+fn has_fairness(e: &ast::Expr) -> bool {
+    match &e.kind {
+        A::Junction(true, items) => items.iter().any(has_fairness),
+        A::Quantified(Quantifier::ForAll, _, body) => has_fairness(body),
+        kind => matches!(kind, A::Fair(..)),
     }
 }
 

@@ -46,8 +46,8 @@ pub struct Questions {
 impl Questions {
     /// All expressions.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
-        let idle = self.specification.iter_mut().flat_map(|specification| &mut specification.idle);
-        self.all.iter_mut().flat_map(Question::exprs_mut).chain(idle).collect()
+        let own = self.specification.iter_mut().flat_map(|own| own.idle.iter_mut().chain(&mut own.initially));
+        self.all.iter_mut().flat_map(Question::exprs_mut).chain(own).collect()
     }
 }
 
@@ -56,10 +56,23 @@ impl Questions {
 pub struct Specification {
     /// Whether the fairness that the block declares is part of it.
     pub extends: bool,
+    /// What it demands of the first state, besides `Init`.
+    pub initially: Vec<Expr>,
     /// Steps that change nothing, which it allows besides: where they are, nothing has to follow.
     pub idle: Vec<Expr>,
-    /// The steps that are fair, and whether strongly.
-    pub fair: Vec<(Steps, bool)>,
+    /// The steps that are fair.
+    pub fair: Vec<Fair>,
+}
+
+/// `WF_vars(A)` or `SF_vars(A)`
+#[derive(Clone, Debug)]
+pub struct Fair {
+    /// The steps of `A`.
+    pub steps: Steps,
+    /// The labels that `A` leaves out, by their names in the translation.
+    pub except: Vec<Symbol>,
+    /// Whether it is `SF`.
+    pub is_strong: bool,
 }
 
 /// Steps that a translation has a name for.

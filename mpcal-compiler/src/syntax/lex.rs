@@ -92,6 +92,20 @@ fn is_word(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
+/// The lines around the region of `pcal.trans`.
+pub(crate) const BEGIN_TRANSLATION: &str = "\\* BEGIN TRANSLATION";
+pub(crate) const END_TRANSLATION: &str = "\\* END TRANSLATION";
+
+/// Whether a text starts with a marker. Like `pcal.trans`, we accept more stars.
+pub(crate) fn is_marker(text: &str, marker: &str) -> bool {
+    text.strip_prefix("\\*").is_some_and(|rest| rest.trim_start_matches('*').starts_with(&marker["\\*".len()..]))
+}
+
+/// The bytes at which a marker starts.
+pub(crate) fn markers<'t>(text: &'t str, marker: &'t str) -> impl Iterator<Item = usize> + 't {
+    text.match_indices("\\*").map(|(at, _)| at).filter(|at| is_marker(&text[*at..], marker))
+}
+
 /// Lexes from byte `start`.
 pub(crate) fn lex(source: &Source, start: usize, until: Until, out: &mut Diagnostics) -> Lexed {
     let column = source.text[..start].rfind('\n').map_or(start, |n| start - n - 1) as u32 + 1;
@@ -178,7 +192,7 @@ impl<'s> Lexer<'s, '_> {
                 self.quoted.push(self.span(length));
                 self.comments.push(self.span(length));
                 let line = rest[..length].trim_end();
-                if until == Until::End && line.starts_with("\\* BEGIN TRANSLATION") {
+                if until == Until::End && is_marker(line, BEGIN_TRANSLATION) {
                     self.skip_translation();
                 } else {
                     self.advance(length);
@@ -248,7 +262,7 @@ impl<'s> Lexer<'s, '_> {
         let rest = self.rest();
         let line_from = |at: usize| rest[at..].find('\n').map_or(rest.len(), |n| at + n);
         // Where the end is missing, nothing has been translated yet: the line is a comment.
-        self.advance(line_from(rest.find("\\* END TRANSLATION").unwrap_or(0)));
+        self.advance(line_from(markers(rest, END_TRANSLATION).next().unwrap_or(0)));
     }
 
     fn string(&mut self, until: Until) {

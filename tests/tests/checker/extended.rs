@@ -1,4 +1,4 @@
-//! A module that extends the model is checked in its place, with nested temporal formulas and refinement.
+//! A module that extends or instantiates the model is checked in its place, with nested temporal formulas and refinement.
 
 use std::fs;
 use std::path::Path;
@@ -16,19 +16,21 @@ fn mpcal(directory: &Path, arguments: &str) -> (Option<i32>, String) {
     (output.status.code(), text(&output))
 }
 
-/// Expects a verdict of `verify`, and of TLC if it is there.
+/// Expects a verdict on properties of `MC.tla`.
 #[track_caller]
 fn check(directory: &Path, properties: &str, holds: bool) {
     let config = format!("SPECIFICATION Spec\nCONSTANT Top <- Three Bound = 2\nPROPERTIES {properties}\n");
-    fs::write(directory.join("MC.cfg"), config).expect("it can be written");
-    let tools = Tools::find("extended").filter(|_| !BEYOND_TLC.contains(&properties));
-    for command in std::iter::once("verify MC.tla").chain(tools.map(|_| "tlc MC.tla")) {
-        let (code, said) = mpcal(directory, command);
-        assert_eq!(
-            (code, said.contains("violated")),
-            (Some(i32::from(!holds)), !holds),
-            "{command}, {properties}: {said}"
-        );
+    expect(directory, "MC", &config, holds);
+}
+
+/// Expects a verdict of `verify`, and of TLC if it is there.
+#[track_caller]
+fn expect(directory: &Path, module: &str, config: &str, holds: bool) {
+    fs::write(directory.join(module).with_extension("cfg"), config).expect("it can be written");
+    let tools = Tools::find("extended").filter(|_| BEYOND_TLC.iter().all(|name| !config.contains(name)));
+    for command in std::iter::once("verify").chain(tools.map(|_| "tlc")) {
+        let (code, said) = mpcal(directory, &format!("{command} {module}.tla"));
+        assert_eq!((code, said.contains("violated")), (Some(i32::from(!holds)), !holds), "{command}, {config}: {said}");
     }
 }
 
@@ -46,13 +48,64 @@ fn properties_have_the_verdicts_of_tlc() {
     named("Fails").iter().for_each(|name| check(directory.path(), name, false));
 }
 
+#[test]
+fn an_instance_of_the_model_has_the_verdicts_of_tlc() {
+    let directory = copy_of_models(&fixtures("extended"));
+    for (asked, holds) in [
+        ("SPECIFICATION Spec INVARIANT StaysOn", false),
+        ("SPECIFICATION Even INVARIANT StaysOn", true),
+        ("INIT EvenInit NEXT Next INVARIANT StaysOn", true),
+        ("CONSTANT Top = 5 SPECIFICATION Even INVARIANT StaysOn", false),
+        ("SPECIFICATION Lazy PROPERTY Finishes", true),
+        ("SPECIFICATION Lazy PROPERTY Starts", false),
+        ("SPECIFICATION Dizzy PROPERTY Finishes", false),
+        ("SPECIFICATION Dizzy PROPERTY Starts", true),
+    ] {
+        expect(directory.path(), "Tall", &format!("CONSTANT Climbers = {{1, 2}}\n{asked}\n"), holds);
+    }
+}
+
+#[test]
+fn one_model_refines_the_translation_of_another() {
+    let directory = copy_of_models(&fixtures("extended"));
+    assert_eq!(mpcal(directory.path(), "tla leap.tla").0, Some(0));
+    for reach in [2, 3] {
+        let config = format!("SPECIFICATION Spec\nCONSTANTS Top = 3 Reach = {reach}\nPROPERTY Leaps\n");
+        expect(directory.path(), "Refines", &config, reach == 3);
+    }
+}
+
+#[test]
+fn an_instance_that_would_be_misread_is_reported() {
+    for (old, new, expected) in [
+        ("rung <- rung", "rung <- rung + 1", "only constants of the model can be substituted"),
+        ("rung <- rung", "Top <- Top + 1", "also defined here, or set"),
+        ("rung <- rung", "Climbers <- Climbers \\cup {3}", "also defined here, or set"),
+        ("<<rung, pc,", "<<rung,", "is not supported"),
+        ("Top == 6", "Top == 6 defaultInitValue == 0", "has to stay a model value"),
+        ("Top == 6", "Top(n) == 6", "the constant takes"),
+        ("Climbers = {1}", "Climbers = {1} Ground = 1", "TLC would ignore"),
+        ("rung # 1", "rung = 9", "no initial state"),
+        ("rung # 1", "<>(rung = 1)", "is not supported"),
+    ] {
+        let directory = copy_of_models(&fixtures("extended"));
+        fs::write(directory.path().join("Tall.cfg"), "CONSTANT Climbers = {1} SPECIFICATION Even")
+            .expect("it can be written");
+        ["Tall.tla", "Tall.cfg"].iter().for_each(|file| replace(&directory.path().join(file), old, new));
+        let (code, said) = mpcal(directory.path(), "verify Tall.tla");
+        assert!(code == Some(1) && said.contains(expected), "{new}: {said}");
+    }
+}
+
 /// Each of these would otherwise pass, as a check of something else.
 #[test]
 fn what_would_be_misread_is_reported() {
     for (units, expected) in [
         ("\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nP == TRUE", "error[no-block]"),
         ("VARIABLE y\nP == TRUE", "`y` is not a variable of the model"),
-        ("I == INSTANCE translated\nP == I!HasFirst", "`ProcSet` is not known here"),
+        ("I == INSTANCE translated\nP == I!HasFirst", "P is violated"),
+        ("I == INSTANCE leap WITH Reach <- 1\nP == I!Spec", "its translation is missing"),
+        ("P == LET I == INSTANCE translated WITH x <- x + 5 IN I!Small", "P is violated"),
         ("I == INSTANCE bounds WITH y <- 1\nP == TRUE", "module `bounds` declares no `y`"),
         ("Given == <>(x = 3)\nP == Given", "P is violated"),
     ] {

@@ -248,7 +248,7 @@ fn published_algorithms_are_verified_as_by_tlc() {
             let original = directory.path().join(format!("original/{root}.tla"));
             let mut verdict = checkers.compare(&model, &original, &config);
             if matches!(&verdict, Verdict::Refused(why) if why.contains("MPCal block")) {
-                println!("{config}: skipped, it only instantiates the algorithm");
+                println!("{config}: skipped, it checks another specification, which mentions this one");
                 continue;
             }
             if let Verdict::Refused(_) = verdict {
