@@ -174,7 +174,7 @@ where
         if search.has_many.swap(false, Ordering::Relaxed) && search.has_too_many() {
             search.give_up();
         }
-        if search.visited.is_full() {
+        if search.visited.is_nearly_full() {
             search.visited.spill().map_err(because)?;
         }
         if frontier.level.len() == 0 {
@@ -301,7 +301,7 @@ where
         next: &mut Level,
     ) -> io::Result<()> {
         let (width, mut unpacked) = (self.system.width(), Vec::new());
-        let (mut room, mut sieve) = (Expansion::default(), Sieve::default());
+        let (mut expansion, mut sieve) = (Expansion::default(), Sieve::default());
         // What is taken is explored: a search that is resumed begins with what is not.
         while !self.has_to_pause() {
             let taken = level.lock().take(thread)?;
@@ -311,10 +311,11 @@ where
             if self.visited.has_doubles() {
                 states.retain(|state| !self.visited.is_double(worker.key(state)));
             }
-            sieve.keep(&states, worker.expand(&states, &mut room), &self.visited, next)?;
-            self.count(from, &room);
+            sieve.keep(&states, worker.expand(&states, &mut expansion), &self.visited, next)?;
+            self.count(from, &expansion);
             if let Some(dump) = &self.dump {
-                let admitted = states.iter().zip(&room.standings).filter(|(_, (is, _))| *is != Ok(Standing::Excluded));
+                let admitted =
+                    states.iter().zip(&expansion.standings).filter(|(_, (is, _))| *is != Ok(Standing::Excluded));
                 admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
             }
             if self.has_too_many() {

@@ -112,7 +112,7 @@ impl<M: Model> Worker for Sections<M> {
                 self.memories.list(from, state, &mut self.components, steps)
             });
         }
-        (room, self.memories.effects())
+        Expanded { expansion: room, effects: self.memories.effects() }
     }
 
     fn holds(&mut self, state: &Row, predicate: usize) -> Result<bool, Failure> {

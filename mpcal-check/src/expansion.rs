@@ -3,10 +3,9 @@
 //! Most steps lead to a state that is known, so a step is only a pair of numbers: the state it starts from and its [`Effect`].
 //! The effect gives the key of the next state; the state itself is put together only if it is new.
 
-use prefetch_index::prefetch_index;
-
 use crate::key::Key;
-use crate::system::{Failure, Row, Standing, Worker};
+use crate::system::{each_difference, Failure, Row, Standing, Worker};
+use crate::table::prefetch_index;
 
 /// What [`Worker::expand`] has found out about some states.
 #[derive(Default)]
@@ -20,7 +19,11 @@ pub struct Expansion {
 }
 
 /// An [`Expansion`], with the effects that its steps refer to.
-pub type Expanded<'e> = (&'e Expansion, &'e Effects);
+#[derive(Clone, Copy)]
+pub struct Expanded<'e> {
+    pub(crate) expansion: &'e Expansion,
+    pub(crate) effects: &'e Effects,
+}
 
 impl Expansion {
     pub(crate) fn clear(&mut self) {
@@ -37,8 +40,13 @@ impl Expansion {
         self.standings.push((standing, self.steps.len - before));
     }
 
-    /// Expands states the slow way, by looking at every state that follows.
-    pub(crate) fn step_by_step(&mut self, worker: &mut (impl Worker + ?Sized), states: &[&Row]) -> Expanded<'_> {
+    /// Expands states one by one, by [`Worker::steps`]. It is faster where [`Worker::key`] `is_plain`: that is, [`Key::of`].
+    pub fn step_by_step(
+        &mut self,
+        worker: &mut (impl Worker + ?Sized),
+        states: &[&Row],
+        is_plain: bool,
+    ) -> Expanded<'_> {
         self.clear();
         let (mut effects, mut rows, mut changes) = (Effects::default(), Vec::new(), Vec::new());
         for state in states {
@@ -49,8 +57,9 @@ impl Expansion {
             let first = effects.len();
             for next in rows.chunks_exact(state.len()) {
                 changes.clear();
-                changes.extend((0..).zip(next).map(|(at, to)| [at, *to]).filter(|[at, to]| state[*at as usize] != *to));
-                effects.push(Effect { changes: &changes, by: key.distance_to(worker.key(next)) });
+                each_difference(state, next, |at| changes.push([at as u32, next[at]]));
+                let by = if is_plain { Key::of_changes(state, &changes) } else { key.distance_to(worker.key(next)) };
+                effects.push(Effect { changes: &changes, by });
             }
             self.push(|from, steps| {
                 steps.extend(from, [(first, effects.len() - first)]);
@@ -58,7 +67,7 @@ impl Expansion {
             });
         }
         self.effects = effects;
-        (self, &self.effects)
+        Expanded { expansion: self, effects: &self.effects }
     }
 }
 
@@ -123,7 +132,7 @@ pub(crate) struct Effect<'e> {
 
 /// What steps do, numbered from 0.
 #[derive(Default)]
-pub struct Effects {
+pub(crate) struct Effects {
     /// By how much each changes the key, and where its changes end.
     heads: Arena<u128>,
     changes: Arena<[u32; 2]>,
@@ -171,7 +180,7 @@ impl Effects {
 #[derive(Default)]
 struct Arena<T>(Vec<Vec<T>>);
 
-/// Items in a chunk. No row is longer, because a state has fewer components.
+/// Items in a chunk. No row is longer: see [`System::width`](crate::System::width).
 const CHUNK: usize = 1 << 16;
 
 impl<T: Copy> Arena<T> {
@@ -180,7 +189,7 @@ impl<T: Copy> Arena<T> {
             Some(chunk) if chunk.len() + row.len() <= CHUNK => chunk.extend_from_slice(row),
             full => {
                 assert!(row.len() <= CHUNK, "a step changes at most {CHUNK} components");
-                let mut chunk = Vec::with_capacity(if full.is_some() { CHUNK } else { 64 });
+                let mut chunk = Vec::with_capacity(if full.is_some() { CHUNK } else { 16 });
                 chunk.extend_from_slice(row);
                 self.0.push(chunk);
             }

@@ -2,9 +2,9 @@
 
 use xxhash_rust::xxh3::{xxh3_128, xxh3_64};
 
-use crate::system::Row;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
-use crate::system::{differences, LANES};
+use crate::system::each_difference;
+use crate::system::Row;
 
 /// What stands for a state: the sum of hashes of its components, of 96 bits, so that a step changes it by a sum, too. Keys of
 /// values have all 128.
@@ -22,6 +22,11 @@ impl Key {
     #[must_use]
     pub fn change(component: u32, from: u32, to: u32) -> Self {
         Self(hash(component, to).wrapping_sub(hash(component, from)))
+    }
+
+    /// The same for several components, each with its new value.
+    pub(crate) fn of_changes(state: &Row, changes: &[[u32; 2]]) -> Self {
+        changes.iter().map(|[at, to]| Self::change(*at, state[*at as usize], *to)).fold(Self::default(), Self::changed)
     }
 
     /// The key after a change.
@@ -70,19 +75,16 @@ pub(crate) fn keys_of(rows: &[u32], width: usize, keys: &mut Vec<Key>, changed: 
     changed.resize(keys.len(), 0);
     let mut hashes: Vec<_> = (0..).zip(first).map(|(at, value)| hash(at, *value)).collect();
     (keys[0], changed[0]) = (Key::of(first), u32::MAX);
-    for (n, (old, new)) in rows.chunks(LANES).zip(others.chunks(LANES)).enumerate() {
-        for at in differences(old, new).map(|lane| n * LANES + lane) {
-            let (state, component) = (1 + at / width, at % width);
-            let after = hash(component as u32, others[at]);
-            let before = std::mem::replace(&mut hashes[component], after);
-            keys[state] = keys[state].changed(Key(after.wrapping_sub(before)));
-            changed[state] |= bit(component);
-        }
-    }
-    keys.iter_mut().fold(Key::default(), |before, key| {
-        *key = before.changed(*key);
-        *key
+    each_difference(rows, others, |at| {
+        let (state, component) = (1 + at / width, at % width);
+        let after = hash(component as u32, others[at]);
+        let before = std::mem::replace(&mut hashes[component], after);
+        keys[state] = keys[state].changed(Key(after.wrapping_sub(before)));
+        changed[state] |= bit(component);
     });
+    for at in 1..keys.len() {
+        keys[at] = keys[at - 1].changed(keys[at]);
+    }
 }
 
 /// A random number for each component.

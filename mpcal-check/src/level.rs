@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::scratch::Scratch;
-use crate::system::{differences, Row, LANES};
+use crate::system::{each_difference, Row};
 
 /// States in a block, if it is full.
 pub(crate) const BLOCK: usize = 256;
@@ -224,18 +224,14 @@ impl Packed {
     /// Packs the states that follow one of zeros.
     fn new(rows: &[u32], width: usize) -> Self {
         let (states, mut next) = (&rows[width..], 0);
-        let (mut bytes, mut len) = (Vec::new(), 0);
-        for (n, (old, new)) in rows.chunks(LANES).zip(states.chunks(LANES)).enumerate() {
-            if bytes.len() < len + LANES * 2 * LONGEST {
-                bytes.resize(2 * (len + LANES * 2 * LONGEST), 0);
-            }
-            for at in differences(old, new).map(|lane| n * LANES + lane) {
-                len += write((at - next) as u32, &mut bytes[len..]);
-                len += write(states[at] ^ rows[at], &mut bytes[len..]);
-                next = at + 1;
-            }
-        }
-        Self { states: states.len() / width, bytes: bytes[..len].to_vec() }
+        let mut bytes = Vec::with_capacity(2 * states.len());
+        each_difference(rows, states, |at| {
+            write((at - next) as u32, &mut bytes);
+            write(states[at] ^ rows[at], &mut bytes);
+            next = at + 1;
+        });
+        // A copy, because allocators need not give back what a vector shrinks by.
+        Self { states: states.len() / width, bytes: bytes[..].to_vec() }
     }
 
     /// Writes the states one after the other; nothing if it is not what was packed.
@@ -248,27 +244,22 @@ impl Packed {
             *states.get_mut(at)? = read(&mut rest)?;
             next = at + 1;
         }
-        states.chunks_exact_mut(width).reduce(|before, state| {
+        for start in (1..self.states).map(|state| state * width) {
+            let (before, state) = states[start - width..start + width].split_at_mut(width);
             state.iter_mut().zip(before).for_each(|(value, before)| *value ^= *before);
-            state
-        });
+        }
         Some(())
     }
 }
 
-/// The room that [`write()`] needs.
-const LONGEST: usize = 5;
-
-/// Writes a number, seven bits in a byte: most are small. Says how many bytes it takes.
+/// Writes a number, seven bits in a byte: most are small.
 #[inline(always)]
-fn write(mut number: u32, out: &mut [u8]) -> usize {
-    let mut len = 0;
+fn write(mut number: u32, out: &mut Vec<u8>) {
     while number >= 0x80 {
-        out[len] = number as u8 | 0x80;
-        (number, len) = (number >> 7, len + 1);
+        out.push(number as u8 | 0x80);
+        number >>= 7;
     }
-    out[len] = number as u8;
-    len + 1
+    out.push(number as u8);
 }
 
 /// Reads a number as [`write()`] has written it.

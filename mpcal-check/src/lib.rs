@@ -73,7 +73,7 @@ pub use crate::{
     breadth_first::{breadth_first, breadth_first_watched, Counterexample, Explored},
     by_hand::{ByHand, End},
     depth_first::depth_first,
-    expansion::{Effects, Expanded, Expansion},
+    expansion::{Expanded, Expansion},
     graph::{Edge, Graph},
     key::Key,
     limits::{Limits, Progress},

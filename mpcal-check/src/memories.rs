@@ -25,10 +25,10 @@ pub(crate) trait Runner {
 }
 
 /// Most bytes that a thread remembers. Then it starts afresh: most of it has not been asked for in a long time.
-const MOST: usize = 1 << 29;
+const MOST: usize = 1 << 28;
 
-/// After how many findings that is looked at.
-const WEIGH_AFTER: usize = 1 << 12;
+/// Where states come one by one, threads trade after this many findings.
+const TRADE_AFTER: usize = 32;
 
 /// What one thread knows. No two share a cache line.
 #[derive(Default)]
@@ -37,7 +37,7 @@ pub(crate) struct Memories {
     of_process: Vec<Memory>,
     store: Store,
     member: Member,
-    /// How much was learned since the size was looked at.
+    /// How much was learned since the last trade.
     findings: usize,
     /// What is known of the states that are prepared, process by process, and where each differs from the one before it.
     known: Vec<Known>,
@@ -66,7 +66,9 @@ impl Memories {
         runner: &mut R,
         mut show: impl FnMut(&mut R, Action, &mut Row) -> Result<(), Failure>,
     ) -> Result<Standing, Failure> {
-        self.catch_up();
+        if self.findings >= TRADE_AFTER {
+            self.catch_up();
+        }
         let mut may_end = true;
         for n in 0..self.of_process.len() {
             let (effects, end) = self.take(n, state, runner);
@@ -160,12 +162,13 @@ impl Memories {
                 self.findings += 1;
             }
         }
-        if self.findings >= WEIGH_AFTER {
-            self.findings = 0;
-            if self.store.effects.bytes() + self.of_process.iter().map(Memory::bytes).sum::<usize>() > MOST {
-                self.forget();
-            }
+        if std::mem::take(&mut self.findings) > 0 && self.bytes() > MOST {
+            self.forget();
         }
+    }
+
+    fn bytes(&self) -> usize {
+        self.store.effects.bytes() + self.of_process.iter().map(Memory::bytes).sum::<usize>()
     }
 
     fn forget(&mut self) {

@@ -4,11 +4,10 @@
 
 use std::io;
 
-use prefetch_index::prefetch_index;
-
 use crate::expansion::Expanded;
 use crate::level::Level;
 use crate::system::{select, Row};
+use crate::table::prefetch_index;
 use crate::visited::{Found, Places, Visited};
 
 /// How many states are recent: what is known of them stays in the processor.
@@ -36,7 +35,7 @@ impl Sieve {
         visited: &Visited,
         next: &mut Level,
     ) -> io::Result<()> {
-        let (steps, effects) = (expanded.0.steps.as_slice(), expanded.1);
+        let (steps, effects) = (expanded.expansion.steps.as_slice(), expanded.effects);
         self.sift(expanded);
         visited.add(&self.found, &mut self.left, &mut self.places);
         let new = self.left.iter().map(|at| {
@@ -50,7 +49,7 @@ impl Sieve {
 
     /// Leaves out steps that change nothing or lead to recent states.
     #[inline(never)]
-    fn sift(&mut self, (expansion, effects): Expanded<'_>) {
+    fn sift(&mut self, Expanded { expansion, effects }: Expanded<'_>) {
         self.recent.resize(RECENT, Found::default());
         let (steps, keys, recent) = (expansion.steps.as_slice(), &expansion.keys[..], &mut self.recent[..RECENT]);
         steps.iter().for_each(|step| effects.prefetch(step.effect));

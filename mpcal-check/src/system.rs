@@ -10,22 +10,21 @@ use crate::key::Key;
 /// A state: a number for each component. Equal numbers stand for equal values.
 pub type Row = [u32];
 
-/// How many components [`differences`] compares.
-pub(crate) const LANES: usize = 64;
-
-/// Where two rows differ, as far as both go. They are compared without branches, which no processor could predict.
+/// Shows where two rows differ, as far as both go. They are compared without branches, which no processor could predict.
 #[inline(always)]
-pub(crate) fn differences(one: &Row, other: &Row) -> impl Iterator<Item = usize> {
-    let mut flags = [0_u8; LANES];
-    flags.iter_mut().zip(one.iter().zip(other)).for_each(|(flag, (a, b))| *flag = u8::from(a != b));
+pub(crate) fn each_difference(one: &Row, other: &Row, mut show: impl FnMut(usize)) {
+    const LANES: usize = u64::BITS as usize;
     // The product has the lowest bit of each byte in its highest byte.
     let gather = |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
-    let mut left = flags.as_chunks().0.iter().rev().fold(0, |bits, eight| bits << 8 | gather(eight));
-    std::iter::from_fn(move || {
-        let at = left.trailing_zeros() as usize;
-        left &= left.checked_sub(1)?;
-        Some(at)
-    })
+    for (n, (one, other)) in one.chunks(LANES).zip(other.chunks(LANES)).enumerate() {
+        let mut flags = [0_u8; LANES];
+        flags.iter_mut().zip(one.iter().zip(other)).for_each(|(flag, (a, b))| *flag = u8::from(a != b));
+        let mut left = flags.as_chunks().0.iter().rev().fold(0, |bits, eight| bits << 8 | gather(eight));
+        while left != 0 {
+            show(n * LANES + left.trailing_zeros() as usize);
+            left &= left - 1;
+        }
+    }
 }
 
 /// Lists the places of the flags that are set, also without branches.
@@ -45,7 +44,7 @@ pub trait System: Sync {
     /// What explores it in one thread.
     type Worker: Worker;
 
-    /// How many components a state has.
+    /// How many components a state has: at most 65,536.
     fn width(&self) -> usize;
 
     /// What explores it in this thread.
@@ -97,7 +96,7 @@ pub trait Worker {
 
     /// The same for many states at once, which the workers of models do much faster.
     fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
-        room.step_by_step(self, states)
+        room.step_by_step(self, states, false)
     }
 
     /// Whether a predicate of the system is true in a state. Properties mention predicates by number.
@@ -134,6 +133,7 @@ pub trait Worker {
 
 /// For each process that it goes on where it can all the time, and where it can again and again; last, if the algorithm is
 /// fair, that some process does.
+#[cfg(any(feature = "runtime", feature = "interpret"))]
 pub(crate) fn fairness_of(processes: impl Iterator<Item = String>, is_fair: bool) -> Vec<Fairness> {
     let of_process = |name: String| [false, true].map(|is_strong| Fairness { name: name.clone(), is_strong });
     let next = is_fair.then(|| Fairness { name: "Next".to_owned(), is_strong: false });

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use prefetch_index::prefetch_index;
+pub(crate) use prefetch_index::prefetch_index;
 
 /// An entry is a key of 88 random bits, followed by this many bits of payload, of which the last is [`OCCUPIED`].
 pub(crate) const PAYLOAD_BITS: u32 = 40;

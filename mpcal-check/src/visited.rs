@@ -1,6 +1,6 @@
 //! The states that were found: of each, the first 88 bits of its key and 38 bits of that of the one that it was found from.
 //!
-//! They are in a few [tables](Table), the shards, where a state takes about 24 bytes.
+//! They are in a few [tables](Table), the shards, where a state takes 21 to 27 bytes once there are millions.
 //!
 //! Where that is more than there is room for, all states go to a file, and the tables are empty again. What is found from
 //! then on may be there already, which [`Visited::settle`] finds out for all of a level at once: the file is read from
@@ -21,6 +21,9 @@ use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 
 /// This many threads can add states at a time. A checkpoint has them shard by shard, so this is part of its format.
 const SHARDS: usize = 16;
+
+/// How many tables grow at a time without need: each takes twice its memory meanwhile.
+const MOST_GROWING: usize = 3;
 
 /// Less room is taken for so many bytes: files would be many and short.
 const LEAST: u64 = 1 << 20;
@@ -75,8 +78,9 @@ impl Found {
 /// The states that were found.
 pub(crate) struct Visited {
     shards: [Mutex<Shard>; SHARDS],
-    /// The size that each table is to have at least.
+    /// The size that each table is to have at least, and how many are growing.
     shard_bytes: AtomicUsize,
+    growing: AtomicUsize,
     /// The bytes of all tables.
     taken: AtomicU64,
     /// How many they may be, and where states go that do not fit.
@@ -110,6 +114,7 @@ impl Visited {
         Self {
             shards: Default::default(),
             shard_bytes: AtomicUsize::new(0),
+            growing: AtomicUsize::new(0),
             taken,
             most,
             directory,
@@ -166,10 +171,16 @@ impl Visited {
     /// would have to wait for it anyway, and can grow the other shards meanwhile.
     fn make_room(&self, Shard { states, .. }: &mut Shard, more: usize) -> usize {
         let (before, needed) = (states.bytes(), states.bytes_for(more));
-        if needed > before && (needed * SHARDS) as u64 <= self.most {
+        if needed > before && (needed * SHARDS) as u64 <= self.nearly_all() {
             self.shard_bytes.fetch_max(needed, Ordering::Relaxed);
         }
-        states.grow_to(needed.max(self.shard_bytes.load(Ordering::Relaxed)));
+        let wanted = needed.max(self.shard_bytes.load(Ordering::Relaxed));
+        if wanted > before {
+            if self.growing.fetch_add(1, Ordering::Relaxed) < MOST_GROWING || needed > before {
+                states.grow_to(wanted);
+            }
+            self.growing.fetch_sub(1, Ordering::Relaxed);
+        }
         states.bytes() - before
     }
 
@@ -178,7 +189,16 @@ impl Visited {
         self.len.load(Ordering::Relaxed)
     }
 
-    /// Whether it is time to [spill](Self::spill).
+    /// Whether it is time to [spill](Self::spill), because so little room is left after settling that it would soon be full again.
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.taken.load(Ordering::Relaxed) > self.nearly_all()
+    }
+
+    fn nearly_all(&self) -> u64 {
+        self.most / 8 * 7
+    }
+
+    /// Whether no more states should be added.
     pub(crate) fn is_full(&self) -> bool {
         self.taken.load(Ordering::Relaxed) > self.most
     }

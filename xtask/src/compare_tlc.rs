@@ -39,7 +39,7 @@ const CASES: [Case; 7] = [
 ];
 
 /// Compiled runs are short, so the median of this many counts.
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 
 /// What to measure.
 #[derive(clap::Args)]
@@ -80,8 +80,10 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
         None => run(&mut cargo("build --release --package mpcal-build --target-dir target"))
             .map(|()| root().join("target/release/mpcal-build"))?,
     };
-    println!("| model | TLC | interpreted | ratio | compiled | ratio | distinct | one thread | speed-up | bytes |");
-    println!("{}|", "| --- ".repeat(10));
+    println!(
+        "| model | TLC | interpreted | ratio | compiled | ratio | distinct | one thread | speed-up | machine | bytes |"
+    );
+    println!("{}|", "| --- ".repeat(11));
     for case in
         CASES.iter().filter(|case| arguments.only.is_empty() || arguments.only.iter().any(|only| only == case.name))
     {
@@ -89,11 +91,23 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
             eprintln!("PGO_CHECKOUT is not set, so {} is skipped", case.name);
             continue;
         };
-        let verify = |how: &str| verify(&compiler, &model, &format!("{how} --max-states {}", case.max_states));
-        let round = |_| Ok((verify("--compiled --threads 1")?, verify("--compiled --threads 2")?));
-        let (ones, twos) = (0..ROUNDS).map(round).collect::<Result<(Vec<_>, Vec<_>)>>()?;
-        let (one, two) = (median(ones), median(twos));
-        let (interpreted, tlc) = (verify("--threads 2")?, tlc(&compiler, &model, arguments.seconds)?);
+        let verify =
+            |name: &str, how: &str| verify(&compiler, &model, name, &format!("{how} --max-states {}", case.max_states));
+        let alone = |name| verify(name, "--compiled --threads 1");
+        // What the machine's second processor is worth, to searches that share nothing.
+        let side_by_side = || {
+            let [one, other] = thread::scope(|scope| {
+                ["left", "right"]
+                    .map(|name| scope.spawn(move || alone(name)))
+                    .map(|run| run.join().expect("it does not panic"))
+            });
+            let (one, other) = (one?, other?);
+            anyhow::Ok(Run { seconds: one.generated as f64 / (one.rate() + other.rate()), ..one })
+        };
+        let round = |_| Ok((alone("one")?, verify("two", "--compiled --threads 2")?, side_by_side()?));
+        let (ones, twos, pairs) = (0..ROUNDS).map(round).collect::<Result<(Vec<_>, Vec<_>, Vec<_>)>>()?;
+        let [one, two, pair] = [ones, twos, pairs].map(median);
+        let (interpreted, tlc) = (verify("interpreted", "--threads 2")?, tlc(&compiler, &model, arguments.seconds)?);
         let mut counts: Vec<_> =
             [&one, &two, &interpreted, &tlc].iter().filter(|run| run.complete).map(|run| run.distinct).collect();
         counts.dedup();
@@ -101,12 +115,13 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
         let [interpreted, compiled] =
             [&interpreted, &two].map(|run| format!("{:.0} | {:.1}", run.rate(), run.rate() / tlc.rate()));
         println!(
-            "| {} | {:.0} | {interpreted} | {compiled} | {:.0} | {:.2} s | {:.2} | {} |",
+            "| {} | {:.0} | {interpreted} | {compiled} | {:.0} | {:.2} s | {:.2} | {:.2} | {} |",
             case.name,
             tlc.rate(),
             two.distinct as f64 / two.seconds,
             one.seconds,
             two.rate() / one.rate(),
+            pair.rate() / one.rate(),
             one.bytes / one.distinct
         );
     }
@@ -140,8 +155,8 @@ impl Case {
     }
 }
 
-fn verify(compiler: &Path, model: &Path, how: &str) -> Result<Run> {
-    let (result, log) = (model.with_extension("json"), model.with_extension("log"));
+fn verify(compiler: &Path, model: &Path, name: &str, how: &str) -> Result<Run> {
+    let [result, log] = ["json", "log"].map(|extension| model.with_file_name(name).with_extension(extension));
     let mut verify = command(compiler, &format!("verify --allow-deadlock --message-format json {how}"));
     let mut child = verify.arg(model).stdout(fs::File::create(&result)?).stderr(fs::File::create(&log)?).spawn()?;
     let mut bytes = 0;

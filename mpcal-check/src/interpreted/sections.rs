@@ -189,14 +189,15 @@ impl Worker for Sections {
 
     fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
         let shared = &self.judge.shared;
-        if !(shared.identity.is_plain() && shared.action_constraints.is_empty() && shared.steps.is_empty()) {
-            return room.step_by_step(self, states);
+        let is_plain = shared.identity.is_plain();
+        if !(is_plain && shared.action_constraints.is_empty() && shared.steps.is_empty()) {
+            return room.step_by_step(self, states, is_plain);
         }
         self.memories.prepare(states, room);
         for state in states {
             room.push(|from, steps| self.visit(state, |memories, judge| memories.list(from, state, judge, steps)));
         }
-        (room, self.memories.effects())
+        Expanded { expansion: room, effects: self.memories.effects() }
     }
 
     fn holds(&mut self, state: &Row, predicate: usize) -> Result<bool, Failure> {

@@ -1,4 +1,4 @@
-//! Threads tell each other what sections led to, after each block of states, so that few sections run twice.
+//! Threads tell each other what sections led to, now and then, so that few sections run twice.
 
 use std::ops::Range;
 use std::sync::{Arc, Weak};
@@ -10,6 +10,9 @@ use super::outcomes::{Known, Store};
 
 /// How many bytes of news wait for a thread. One that has nothing to do does not listen; what it misses, it finds out for itself.
 const MOST: usize = 1 << 22;
+
+/// What news take even if they are few, in bytes.
+const OVERHEAD: usize = 1 << 10;
 
 /// All threads that explore a system.
 #[derive(Default)]
@@ -77,7 +80,7 @@ impl Member {
             for other in all.iter().filter_map(Weak::upgrade).filter(|other| !Arc::ptr_eq(other, &self.inbox)) {
                 let (waiting, size) = &mut *other.lock();
                 if *size < MOST {
-                    *size += news.store.effects.bytes() + size_of_val(&news.items[..]);
+                    *size += OVERHEAD + news.store.effects.bytes() + size_of_val(&news.items[..]);
                     waiting.push(news.clone());
                 }
             }

@@ -4,12 +4,10 @@
 //! number of its value is an index into a [list](Direct). All else is in a hash table, where values are known by a key alone, like a
 //! state, and are looked up for many states at once.
 
-use prefetch_index::prefetch_index;
-
 use super::outcomes::Known;
 use crate::key::{bit, factor};
 use crate::system::Row;
-use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
+use crate::table::{prefetch_index, Table, OCCUPIED, PAYLOAD_BITS};
 
 /// What the outcomes of a section depend on.
 #[derive(Clone, Copy)]
@@ -42,7 +40,7 @@ const DIRECT: usize = 64;
 #[derive(Clone)]
 struct Direct {
     variable: u16,
-    /// The last one stands for all further values.
+    /// The last one stands for all further values: it is [`Known::NOT`], unless no variable is touched at all.
     known: Vec<Known>,
     /// How many values were offered.
     offers: usize,
@@ -239,7 +237,7 @@ impl Memory {
 
     /// The number of a set of variables, which is new or not.
     fn set(&mut self, touched: &[u16]) -> usize {
-        let is_it = |set: &Touched| set.variables.len() == touched.len() && set.variables.iter().eq(touched);
+        let is_it = |set: &Touched| *set.variables == *touched;
         self.sets.iter().position(is_it).unwrap_or_else(|| {
             self.sets.push(Touched::new(touched));
             self.sets.len() - 1

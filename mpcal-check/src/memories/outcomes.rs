@@ -28,8 +28,7 @@ impl Way {
     /// The step from a state that gives these values to components.
     pub(crate) fn new(state: &Row, mut changes: Vec<[u32; 2]>) -> Self {
         changes.retain(|[at, value]| state[*at as usize] != *value);
-        let change = |[at, value]: &[u32; 2]| Key::change(*at, state[*at as usize], *value);
-        Self { by: changes.iter().map(change).fold(Key::default(), Key::changed), changes }
+        Self { by: Key::of_changes(state, &changes), changes }
     }
 
     pub(super) fn effect(&self) -> Effect<'_> {

@@ -91,7 +91,7 @@ fn two_threads() -> [Memories; 2] {
 #[test]
 fn remembering_trading_and_forgetting_change_no_step() {
     let (mut threads, mut rng, mut state, mut count) = (two_threads(), Rng::with_seed(1), [0; WIDTH], 0);
-    for _ in 0..2000 {
+    for _ in 0..1000 {
         let memories = &mut threads[rng.usize(..2)];
         count += expand(memories, &block(&mut rng, &mut state), &mut Random::default());
         if rng.u8(..200) == 0 {

@@ -47,7 +47,7 @@ fn each_dependency_has_one_door() {
         ("rustls::", &["mpcal-runtime/src/resource/mailbox/tls.rs"]),
         ("foca::", &["mpcal-runtime/src/resource/failure_detector/swim.rs"]),
         ("toml::", &["mpcal-runtime/src/node/config.rs"]),
-        ("prefetch_index::", &["mpcal-check/src/table.rs", "mpcal-check/src/memory.rs"]),
+        ("prefetch_index::", &["mpcal-check/src/table.rs"]),
         ("boxcar::", &["mpcal-check/src/interner.rs"]),
         ("xxhash_rust::", &["mpcal-check/src/key.rs", "mpcal-check/src/simulation/trace.rs"]),
         (
@@ -56,6 +56,7 @@ fn each_dependency_has_one_door() {
                 "mpcal-check/src/simulation.rs",
                 "mpcal-check/src/simulation/",
                 "mpcal-check/src/table.rs",
+                "mpcal-check/src/memories/tests.rs",
                 "mpcal-check/src/walks.rs",
                 "mpcal-check/src/kit/case.rs",
                 "mpcal-check/src/compiled/environment.rs",
