@@ -105,7 +105,7 @@ fn what_would_be_misread_is_reported() {
         ("VARIABLE y\nP == TRUE", "`y` is not a variable of the model"),
         ("I == INSTANCE translated\nP == I!HasFirst", "P is violated"),
         ("I == INSTANCE leap WITH Reach <- 1\nP == I!Spec", "its translation is missing"),
-        ("P == LET I == INSTANCE translated WITH x <- x + 5 IN I!Small", "P is violated"),
+        ("Q == LET I == INSTANCE translated WITH x <- x + 5 IN I!Small\nP == []Q", "P is violated"),
         ("I == INSTANCE bounds WITH y <- 1\nP == TRUE", "module `bounds` declares no `y`"),
         ("Given == <>(x = 3)\nP == Given", "P is violated"),
     ] {
