@@ -35,6 +35,9 @@ impl Checkers<'_> {
             return Verdict::Refused(said);
         }
         let directory = translated.parent().expect("a file is in a directory");
+        // Which of several symmetric states stands for the others is up to each checker.
+        let is_symmetric = fs::read_to_string(directory.join(config))
+            .is_ok_and(|text| text.lines().any(|line| line.trim_start().starts_with("SYMMETRY")));
         let (said, expected) = self.tools.states(directory, crate::name(translated), config, self.seconds);
         match outcome(&said) {
             "unfinished" => return Verdict::TooLarge,
@@ -47,6 +50,7 @@ impl Checkers<'_> {
                 Err(said) => return Some(said),
             };
             match found["error"].as_str() {
+                None if outcome(&said) == "none" && is_symmetric => difference_in_number(&found, &expected),
                 None if outcome(&said) == "none" => difference(&model.with_file_name("own.dump"), &found, &expected),
                 // A run that ends with an error has seen some of the states only, in whatever order.
                 Some(error) if is_same_error(error, &said) => None,
@@ -91,6 +95,10 @@ fn difference(dump: &Path, found: &Value, expected: &States) -> Option<String> {
     // Outside of its procedure we do not know a variable whose initial value mentions another one.
     let count = |name: &String| own.0.iter().filter(|state| state.contains_key(name)).count();
     names.retain(|name| [0, own.0.len()].contains(&count(name)));
-    let counts = || format!("{} states, where TLC has {}", found["distinct"], expected.0.len());
-    own.only(&names).difference(&expected.only(&names)).or_else(|| (found["distinct"] != expected.0.len()).then(counts))
+    own.only(&names).difference(&expected.only(&names)).or_else(|| difference_in_number(found, expected))
+}
+
+fn difference_in_number(found: &Value, expected: &States) -> Option<String> {
+    let (own, count) = (&found["distinct"], expected.0.len());
+    (*own != count).then(|| format!("{own} states, where TLC has {count}"))
 }

@@ -196,7 +196,12 @@ impl Tools {
     pub fn states(&self, directory: &Path, file: &str, config: &str, seconds: u32) -> (String, States) {
         let stop = format!("-Dtlc2.TLC.stopAfter={seconds}");
         let arguments = ["tlc2.TLC", "-deadlock", "-workers", "1", "-dump", "states.dump", "-config", config, file];
-        let said = self.java(directory, &[&[stop.as_str()], &arguments[..]].concat());
+        let start = std::time::Instant::now();
+        let mut said = self.java(directory, &[&[stop.as_str()], &arguments[..]].concat());
+        // Stopped in the only state on its queue, TLC says exactly what it says when it has finished.
+        if start.elapsed().as_secs() >= seconds.into() {
+            said = said.replace("No error has been found", "The time is up");
+        }
         let dump = directory.join("states.dump");
         let states = States::parse(&fs::read_to_string(&dump).unwrap_or_default());
         let _ = fs::remove_file(dump);
