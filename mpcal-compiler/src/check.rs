@@ -5,6 +5,7 @@
 
 mod assigned_before_call;
 mod eager_read;
+mod impossible_label;
 mod initial_order;
 mod label_required;
 mod labels;
@@ -16,6 +17,7 @@ mod ref_mismatch;
 mod seam;
 mod yield_paths;
 
+pub use impossible_label::warn_impossible_labels;
 pub use old_value::warn_old_values;
 
 use crate::ast::Block;

@@ -358,6 +358,7 @@ impl Compilation {
         let (module, block, configuration) = (&file.module, &file.block, self.configuration()?);
         let mut model =
             crate::resolve::resolve(&self.sources, module, modules, block, configuration, Some(&asked), out);
+        crate::check::warn_impossible_labels(&model, &names, out);
         // What there is to say of the block was said before.
         let normal = crate::normalize::normalize(&mut model, &mut Diagnostics::default());
         Some(Asked { model, normal, names })

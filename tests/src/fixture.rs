@@ -48,6 +48,12 @@ const KEYS: &[Key] = &[
     Key { folder: "plain", name: "unexplored", form: "REASON", meaning: "why only TLC explores it" },
     Key {
         folder: "errors",
+        name: "command",
+        form: "NAME",
+        meaning: "the command that reports it, if `check` does not",
+    },
+    Key {
+        folder: "errors",
         name: "check",
         form: "ARGUMENTS",
         meaning: "what `mpcal-build check` is called with besides the file",

@@ -12,7 +12,7 @@ use mpcal_tests::{check_blessed, fixtures};
 fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
     let (name, path) = (&fixture.name, &fixture.path);
     let more = fixture.expected("check").unwrap_or_default().split_whitespace();
-    let command: Vec<&str> = ["check"].into_iter().chain(more).collect();
+    let command: Vec<&str> = [fixture.expected("command").unwrap_or("check")].into_iter().chain(more).collect();
     let mpcal = |extra: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_mpcal"))
             .args(&command)
