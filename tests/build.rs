@@ -35,6 +35,7 @@ fn main() {
     examples();
     asserted();
     liveness();
+    observed();
     random();
 }
 
@@ -73,6 +74,11 @@ fn liveness() {
     let compiled = mpcal_build::Config::new().compile_file("fixtures/liveness/turns.tla").unwrap();
     write("turns.rs", &compiled.rust);
     write("liveness.rs", &module("turns"));
+}
+
+/// Compiles the model whose invariants a simulation evaluates.
+fn observed() {
+    mpcal_build::build("fixtures/observed/relay.tla");
 }
 
 /// Compiles a model of the fixtures, with the types that are inferred and with none.

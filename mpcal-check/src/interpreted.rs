@@ -11,6 +11,8 @@ mod digests;
 mod engine;
 mod identity;
 mod kept;
+#[cfg(feature = "runtime")]
+mod observer;
 pub(crate) mod recorded;
 mod sections;
 

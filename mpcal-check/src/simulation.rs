@@ -8,7 +8,7 @@
 //!         for id in 1..=3 {
 //!             simulation.node(format!("s{id}"), move || server(id));
 //!         }
-//!         simulation.invariant("one leader in a term", move || one_leader());
+//!         simulation.invariants_of(&model).partition(SECOND, ["s1"], 10 * SECOND);
 //!         simulation.run(|world| async move { clients(&world).await })
 //!     });
 //! }
@@ -19,10 +19,13 @@
 //! world, whose time passes as soon as nobody has anything else to do.
 //!
 //! A run has two phases. First things go wrong, as a [`Plan`] says that the seed makes of [`Faults`]. Then everything is
-//! well again, every node lives, and the scene, which stands for the users of the system, has to come to its end.
+//! well again, every node lives, and the scene, which stands for the users of the system, has to come to its end. A scene
+//! that waits for [`World::calm`] before its last requests demands that the system has recovered.
 
 mod ambush;
+mod datagrams;
 mod disk;
+mod faults;
 mod host;
 mod network;
 mod plan;
@@ -30,13 +33,18 @@ mod seeds;
 mod trace;
 mod world;
 
+use std::any::Any;
 use std::fmt::Display;
-use std::future::Future;
+use std::future::{poll_fn, Future};
+use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::pin::pin;
+use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use mpcal_runtime::host::within;
-use tokio::time::{sleep, sleep_until};
+use mpcal_runtime::Inspection;
+use tokio::time::sleep;
 
 pub use self::ambush::Moment;
 use self::host::Life;
@@ -44,12 +52,12 @@ pub use self::plan::{Fault, Faults, Plan};
 pub use self::seeds::{check, Checked};
 pub use self::trace::Trace;
 pub use self::world::World;
-use self::world::{Invariant, Node, NodeId, Start};
+use self::world::{Checks, Node, Start};
 
 /// A run that is being prepared.
 pub struct Simulation {
     seed: u64,
-    /// Which faults of the plan happen; all if it does not say.
+    /// Which of the faults that the seed makes happen; all if it does not say.
     only: Option<Vec<usize>>,
     /// What happened before the start: nothing.
     trace: Trace,
@@ -57,8 +65,29 @@ pub struct Simulation {
     /// What goes wrong whatever the seed.
     certain: Plan,
     nodes: Vec<(String, Start)>,
-    invariants: Vec<(String, Invariant)>,
+    checks: Checks,
     patience: Duration,
+}
+
+/// What looks at every step of every archetype in a world.
+pub trait Observe: Send + 'static {
+    /// An archetype is started on a node: for the first time, after a crash, or by its supervisor.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    fn start(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure>;
+
+    /// An archetype has taken a step.
+    ///
+    /// # Errors
+    /// What is wrong now.
+    fn step(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure>;
+
+    /// The scene has come to its end.
+    ///
+    /// # Errors
+    /// What is wrong with the run as a whole.
+    fn end(&self) -> Result<(), Failure>;
 }
 
 /// What came of a run.
@@ -66,8 +95,10 @@ pub struct Simulation {
 pub struct Run<T> {
     /// What decided everything.
     pub seed: u64,
-    /// What went wrong.
+    /// What went wrong before it ended.
     pub plan: Plan,
+    /// Which of the faults that the seed makes are among these.
+    places: Vec<usize>,
     /// What the scene came to.
     pub outcome: Result<T, Failure>,
     /// What happened.
@@ -81,12 +112,15 @@ pub struct Run<T> {
 /// What a run must not come to.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
-    /// A process has failed, and nothing was wrong with its disk.
+    /// A process has failed, and not with an error of its disk.
     #[error("{0} has failed: {1}")]
     Node(String, String),
     /// An invariant does not hold.
     #[error("invariant {0} is violated: {1}")]
     Invariant(String, String),
+    /// An invariant cannot be judged, so the run proves nothing.
+    #[error("{0}")]
+    Unchecked(String),
     /// The scene does not like what it sees.
     #[error("{0}")]
     Scene(String),
@@ -106,7 +140,7 @@ impl Simulation {
             faults: Faults::default(),
             certain: Plan::default(),
             nodes: Vec::new(),
-            invariants: Vec::new(),
+            checks: Checks::default(),
             patience: Duration::from_secs(60),
         }
     }
@@ -117,8 +151,9 @@ impl Simulation {
         self.seed
     }
 
-    /// A node: what its process does from a start on, until it fails or is killed.
-    pub fn node<F, E>(&mut self, name: impl Into<String>, mut start: impl FnMut() -> F + Send + 'static)
+    /// A node: what its process does from a start on, until it fails or is killed. One whose error quotes an error of its disk is
+    /// started again after a second; any other error fails the run.
+    pub fn node<F, E>(&mut self, name: impl Into<String>, mut start: impl FnMut() -> F + Send + 'static) -> &mut Self
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Display,
@@ -128,194 +163,117 @@ impl Simulation {
             Box::pin(async move { process.await.map_err(|error| format!("{error:#}")) }) as _
         };
         self.nodes.push((name.into(), Box::new(start)));
+        self
     }
 
-    /// Of what may go wrong only these places of the plan.
+    /// Of the faults that the seed makes, only those at these places happen.
     pub(crate) fn only(&mut self, places: Option<Vec<usize>>) {
         self.only = places;
     }
 
     /// What may go wrong.
-    pub fn faults(&mut self, faults: Faults) {
+    pub fn faults(&mut self, faults: Faults) -> &mut Self {
         self.faults = faults;
+        self
     }
 
-    /// Something that goes wrong at this time after the start, whatever the seed.
-    pub fn fault(&mut self, at: Duration, fault: Fault) {
+    /// Something that goes wrong at this time after the start, whatever the seed. Shrinking a plan never removes it.
+    pub fn fault(&mut self, at: Duration, fault: Fault) -> &mut Self {
         self.certain.0.push((at, fault));
+        self
     }
 
-    /// Something that holds whenever a task of a node goes on; otherwise it says what is wrong. It must not wait.
-    pub fn invariant(&mut self, name: impl Into<String>, holds: impl FnMut() -> Result<(), String> + Send + 'static) {
-        self.invariants.push((name.into(), Box::new(holds)));
+    /// Cuts nodes off from all others at this time after the start, for a while: see [`Fault::Partition`].
+    pub fn partition(
+        &mut self,
+        at: Duration,
+        nodes: impl IntoIterator<Item = impl Into<String>>,
+        time: Duration,
+    ) -> &mut Self {
+        self.fault(at, Fault::Partition(nodes.into_iter().map(Into::into).collect(), time))
+    }
+
+    /// Something that holds after each step of an archetype, and whenever a task of a node goes on; otherwise it says what is wrong.
+    /// It must not wait. With the feature `interpret`, `invariants_of` takes those of a model.
+    pub fn invariant(
+        &mut self,
+        name: impl Into<String>,
+        holds: impl FnMut() -> Result<(), String> + Send + 'static,
+    ) -> &mut Self {
+        self.checks.invariants.push((name.into(), Box::new(holds)));
+        self
+    }
+
+    /// Shows something every step of every archetype.
+    pub fn observe(&mut self, observer: impl Observe) -> &mut Self {
+        self.checks.observers.push(Box::new(observer));
+        self
     }
 
     /// How long the scene may take once everything is well. Default: a minute.
-    pub fn patience(&mut self, patience: Duration) {
+    pub fn patience(&mut self, patience: Duration) -> &mut Self {
         self.patience = patience;
+        self
     }
 
-    /// Runs the world until the scene comes to its end or something fails. The scene can use the network, too; nothing ever
-    /// happens to it.
+    /// Runs the world until the scene comes to its end or something fails, and leaves this as [new](Self::new). The scene can use
+    /// the network, too; nothing ever happens to it.
     ///
     /// # Panics
-    /// If no more threads, timers or files can be had from the operating system.
-    pub fn run<T, E: Display, F: Future<Output = Result<T, E>>>(self, scene: impl FnOnce(World) -> F) -> Run<T> {
-        let start = Instant::now();
+    /// If a [fault](Self::fault) names a node that is not there. If the operating system has no more threads, timers or files.
+    pub fn run<T, E: Display, F: Future<Output = Result<T, E>>>(&mut self, scene: impl FnOnce(World) -> F) -> Run<T> {
+        let (start, simulation) = (Instant::now(), std::mem::replace(self, Self::new(self.seed)));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-        let mut run = runtime.expect("a runtime starts").block_on(self.play(scene));
+        let mut run = runtime.expect("a runtime starts").block_on(simulation.play(scene));
         run.elapsed = start.elapsed();
         run
     }
 
     async fn play<T, E: Display, F: Future<Output = Result<T, E>>>(self, scene: impl FnOnce(World) -> F) -> Run<T> {
-        let Self { seed, only, trace, faults, certain, nodes, invariants, patience } = self;
+        let Self { seed, only, trace, faults, certain, nodes, checks, patience } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
-        let mut plan = Plan::random(&mut seeds.fork(), &faults, &names);
-        plan.0.extend(certain.0);
-        plan.0.sort_by_key(|(at, _)| *at);
-        if let Some(places) = only {
-            plan = plan.only(&places);
+        if let Some(name) = certain.0.iter().flat_map(|(_, fault)| fault.nodes()).find(|name| !names.contains(name)) {
+            panic!("a fault is planned for `{name}`, but the nodes are {names:?}");
         }
+        let random = Plan::random(&mut seeds.fork(), &faults, &names);
+        let mut places: Vec<_> = (0..random.0.len()).collect();
+        places.retain(|place| only.as_ref().is_none_or(|only| only.contains(place)));
+        let mut plan = Plan(places.iter().map(|place| &random.0[*place]).chain(&certain.0).cloned().collect());
+        plan.0.sort_by_key(|(at, _)| *at);
+        // With fewer faults the scene has as much time as with all of them.
+        let end = random.end().max(certain.end());
         let drift = i64::from(faults.drift.min(Faults::MAX_DRIFT));
         let mut drifts = seeds.fork();
         let nodes = nodes.into_iter().map(|(name, start)| Node::new(name, start, drifts.i64(-drift..=drift))).collect();
-        let world = World::new(seeds, nodes, invariants, trace);
+        let world = World::new(seeds, nodes, checks, trace);
         world.nodes().for_each(|node| world.start_node(node));
-        let life = Life::new(world.clone(), NodeId(names.len()), std::sync::Arc::default());
-        let scene = within(life, scene(world.clone()));
+        let life = Life::new(world.clone(), world.scene(), std::sync::Arc::default());
+        let mut scene = pin!(within(life, scene(world.clone())));
+        let scene = poll_fn(|cx| match caught(|| scene.as_mut().poll(cx)) {
+            Ok(polled) => polled.map_err(|error| format!("{error:#}")),
+            Err(panic) => Poll::Ready(Err(format!("the scene has failed: {panic}"))),
+        });
         let outcome = tokio::select! {
             biased;
             failure = world.failure() => Err(failure),
-            result = scene => result.map_err(|error| Failure::Scene(format!("{error:#}"))),
-            () = async { world.suffer(&plan).await; sleep(patience).await } => Err(Failure::NoProgress(patience)),
+            result = scene => world.verdict(result),
+            () = async { world.suffer(&plan, end).await; sleep(patience).await } => Err(Failure::NoProgress(patience)),
         };
         let simulated = world.elapsed();
-        Run { seed, plan, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
+        plan.0.retain(|(at, _)| *at <= simulated);
+        places.retain(|place| random.0[*place].0 <= simulated);
+        Run { seed, plan, places, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
     }
 }
 
-/// Something that happens to a world.
-type Event<'p> = Box<dyn FnOnce(&World) + 'p>;
-
-impl World {
-    /// What a plan says happens; then everything is well, and every node lives.
-    async fn suffer(&self, plan: &Plan) {
-        let mut events: Vec<(Duration, Event<'_>)> = Vec::new();
-        for (at, fault) in &plan.0 {
-            let start = move |world: &Self| {
-                world.tell(fault);
-                world.begin(fault);
-            };
-            events.push((*at, Box::new(start)));
-            if let Some(time) = fault.lasts() {
-                events.push((*at + time, Box::new(move |world| world.finish(fault))));
-            }
-        }
-        events.sort_by_key(|(at, _)| *at);
-        for (at, event) in events {
-            sleep_until(self.start() + at).await;
-            event(self);
-        }
-        self.tell("everything is well");
-        self.nodes().for_each(|node| self.start_node(node));
-    }
-
-    fn begin(&self, fault: &Fault) {
-        match fault {
-            Fault::PowerLoss(node, _) => self.with(node, |node, others| {
-                self.lose_power(node);
-                self.network().block(&[node], others);
-                self.network().block(others, &[node]);
-            }),
-            Fault::Kill(node, _) => self.with(node, |node, _| self.kill(node)),
-            Fault::Pause(node, _) => self.with(node, |node, _| self.pause(node)),
-            Fault::Partition(nodes, _) => {
-                let (some, others) = self.sides(nodes);
-                self.network().block(&some, &others);
-                self.network().block(&others, &some);
-            }
-            Fault::Split(nodes, _) => {
-                let (some, others) = self.split(nodes);
-                self.network().block(&some, &others);
-                self.network().block(&others, &some);
-            }
-            Fault::Deaf(node, _) => self.with(node, |node, others| self.network().block(others, &[node])),
-            Fault::Slow(node, by, _) => self.with(node, |node, _| self.network().slow(node, *by)),
-            Fault::Cut(node) => self.with(node, |node, _| self.network().cut(node)),
-            Fault::FullDisk(node, _) => self.with(node, |node, _| self.set_full(node, true)),
-            Fault::FailedFlush(node) => self.with(node, |node, _| self.fail_next_flush(node)),
-            Fault::SlowDisk(node, by, _) => self.with(node, |node, _| self.slow_disk(node, *by)),
-            Fault::Ambush(moment, one_in, time) => self.ambushes().lay(*moment, *one_in, *time),
-            Fault::ClockJump(node, by) => self.with(node, |node, _| self.jump(node, *by)),
-        }
-    }
-
-    fn finish(&self, fault: &Fault) {
-        match fault {
-            Fault::PowerLoss(node, _) => self.with(node, |node, others| {
-                self.network().unblock(&[node], others);
-                self.network().unblock(others, &[node]);
-                self.start_node(node);
-            }),
-            Fault::Kill(node, _) => self.with(node, |node, _| self.start_node(node)),
-            Fault::Pause(node, _) => self.with(node, |node, _| self.go_on(node)),
-            Fault::Partition(nodes, _) => {
-                let (some, others) = self.sides(nodes);
-                self.network().unblock(&some, &others);
-                self.network().unblock(&others, &some);
-            }
-            Fault::Split(nodes, _) => {
-                let (some, others) = self.split(nodes);
-                self.network().unblock(&some, &others);
-                self.network().unblock(&others, &some);
-            }
-            Fault::Deaf(node, _) => self.with(node, |node, others| self.network().unblock(others, &[node])),
-            Fault::Slow(node, ..) => self.with(node, |node, _| self.network().slow(node, Duration::ZERO)),
-            Fault::FullDisk(node, _) => self.with(node, |node, _| self.set_full(node, false)),
-            Fault::SlowDisk(node, ..) => self.with(node, |node, _| self.slow_disk(node, Duration::ZERO)),
-            Fault::Cut(_) | Fault::FailedFlush(_) | Fault::ClockJump(..) | Fault::Ambush(..) => {}
-        }
-    }
-
-    /// Does something with a node and all others, among them the scene.
-    fn with(&self, name: &str, act: impl FnOnce(NodeId, &[NodeId])) {
-        if let Some(node) = self.find(name) {
-            let (_, others) = self.sides(&[name.to_owned()]);
-            act(node, &others);
-        }
-    }
-
-    /// Nodes with these names, and the other nodes.
-    fn split(&self, names: &[String]) -> (Vec<NodeId>, Vec<NodeId>) {
-        self.nodes().partition(|node| names.iter().any(|name| name == self.name(*node)))
-    }
-
-    /// Nodes with these names, and the others, among them the scene.
-    fn sides(&self, names: &[String]) -> (Vec<NodeId>, Vec<NodeId>) {
-        let scene = NodeId(self.nodes().count());
-        let (some, mut others) = self.split(names);
-        others.push(scene);
-        (some, others)
-    }
+/// Runs something of a test that may panic: the report of a failure has the seed, and that of a panic has not.
+fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(run)).map_err(|panic| panicked(panic.as_ref()))
 }
 
-impl Fault {
-    /// How long it lasts, if it does.
-    fn lasts(&self) -> Option<Duration> {
-        match self {
-            Self::PowerLoss(_, time)
-            | Self::Kill(_, time)
-            | Self::Pause(_, time)
-            | Self::Partition(_, time)
-            | Self::Split(_, time)
-            | Self::Deaf(_, time)
-            | Self::Slow(_, _, time)
-            | Self::SlowDisk(_, _, time)
-            | Self::Ambush(_, _, time)
-            | Self::FullDisk(_, time) => Some(*time),
-            Self::Cut(_) | Self::FailedFlush(_) | Self::ClockJump(..) => None,
-        }
-    }
+/// What a panic says.
+fn panicked(panic: &(dyn Any + Send)) -> String {
+    let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+    format!("it has panicked: {}", text.unwrap_or("nobody knows why"))
 }

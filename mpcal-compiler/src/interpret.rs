@@ -27,6 +27,7 @@ pub use self::claims::{Asked, Claim, Predicate, Temporal};
 pub use self::coverage::Coverage;
 pub use self::evaluate::Fault;
 pub use self::explain::Effects;
+pub use self::generated::{Behind, Ref};
 pub use self::judge::{Judged, Part, Seen};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Ran, Way};

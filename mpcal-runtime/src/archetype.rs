@@ -61,6 +61,11 @@ pub trait Archetype: Send + 'static {
         Vec::new()
     }
 
+    /// Its `ref` parameters, each with the [value](crate::MappingMacro::value) of its resource.
+    fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {
+        Vec::new()
+    }
+
     /// Whether control has reached `Done`.
     fn is_done(&self) -> bool;
 
@@ -80,6 +85,33 @@ pub trait Archetype: Send + 'static {
     /// `Retry` if the path is blocked, a fatal error if the model is violated. The state is then
     /// undefined and the driver puts the old one back.
     fn step(&mut self, section: &mut Section) -> Step<()>;
+}
+
+/// An archetype between two steps, in the terms of its model.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Inspection {
+    /// See [`Archetype::name`].
+    pub name: &'static str,
+    /// See [`Archetype::process`].
+    pub process: Value,
+    /// See [`Archetype::label`].
+    pub label: &'static str,
+    /// See [`Archetype::variables_of`].
+    pub variables: Vec<(&'static str, Value)>,
+    /// See [`Archetype::parameters`].
+    pub parameters: Vec<(&'static str, Option<Value>)>,
+}
+
+impl Inspection {
+    pub(crate) fn of<A: Archetype>(archetype: &A) -> Self {
+        Self {
+            name: archetype.name(),
+            process: archetype.process(),
+            label: archetype.label(),
+            variables: A::variables_of(archetype.state()),
+            parameters: archetype.parameters(),
+        }
+    }
 }
 
 /// Where the processes of a model are started: a [`Node`](crate::Node) runs them; a checker explores what they can do.

@@ -6,7 +6,7 @@ pub use self::witness::{witness, Access, Witnessed};
 use crate::error::{Abort, Step};
 use crate::mapping::MappingMacro;
 use crate::section::Section;
-use crate::value::Data;
+use crate::value::{Data, Value};
 
 /// What can be bound to a `ref` parameter with these types of indices, values read and values written.
 pub trait Bound<I: Data, R: Data, W: Data = R>: Binding<Resource = Resource<I, R, W>> {}
@@ -45,6 +45,12 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Takes what is bound to the parameter with this name, by which a step log knows it.
     pub fn of(parameter: &'static str, bound: impl Bound<I, R, W>) -> Self {
         bound.bind(parameter)
+    }
+
+    /// The name of its parameter, and its [value](MappingMacro::value).
+    #[must_use]
+    pub fn inspect(&self) -> (&'static str, Option<Value>) {
+        (self.parameter, self.bound.value())
     }
 
     /// Reads at an index; what the section has read so far was true at one moment then.

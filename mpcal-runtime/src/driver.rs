@@ -9,8 +9,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use crate::archetype::Archetype;
+use crate::archetype::{Archetype, Inspection};
 use crate::error::Error;
+use crate::host::{self, Host};
 use crate::measure::{Count, Meter};
 use crate::step_log::StepLog;
 use crate::stepper::{Outcome, Stepper};
@@ -58,6 +59,8 @@ impl std::ops::AddAssign for Counters {
 /// Runs one archetype.
 pub struct Driver<A: Archetype> {
     stepper: Stepper<A>,
+    /// Who is told of its steps; the operating system is not.
+    host: Option<Arc<dyn Host>>,
     alarm: Arc<Alarm>,
     counters: Counters,
     meter: Meter,
@@ -78,9 +81,11 @@ impl<A: Archetype> Driver<A> {
 
     /// Drives what takes the steps.
     pub(crate) fn of(stepper: Stepper<A>) -> Self {
+        let host = host::current().inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
         Self {
             meter: Meter::new(stepper.archetype().name()),
             stepper,
+            host,
             alarm: Arc::default(),
             counters: Counters::default(),
             turn: 0,
@@ -231,6 +236,9 @@ impl<A: Archetype> Driver<A> {
         self.counters.commits += 1;
         self.meter.count(label, Count::Commits);
         tracing::trace!(archetype = self.stepper.archetype().name(), label, "committed");
+        if let Some(host) = &self.host {
+            host.stepped(&|| Inspection::of(self.stepper.archetype()));
+        }
     }
 
     /// Shows what was printed, as soon as what it came of is on disk.

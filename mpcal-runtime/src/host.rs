@@ -8,6 +8,7 @@
 //! differ from the runtime's.
 
 mod clock;
+mod datagram;
 mod disk;
 mod network;
 mod os;
@@ -29,10 +30,12 @@ use tokio::time::Instant;
 pub(crate) use self::clock::time_of_day;
 pub(crate) use self::clock::{after, sleep_until};
 pub use self::clock::{now, sleep, timeout, Sleep, TimedOut};
+pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::{disk, read_to_string};
 pub use self::disk::{Access, Disk, DiskFile};
 pub use self::network::{Accept, Duplex, Listener, Stream};
 use self::os::Os;
+use crate::archetype::Inspection;
 
 /// A future in a box.
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
@@ -50,6 +53,16 @@ pub trait Host: Send + Sync + 'static {
 
     /// Called before a task of the node is polled. `Pending` delays the task, which the host must wake later.
     fn poll_task(&self, cx: &mut Context<'_>) -> Poll<()>;
+
+    /// Called when an archetype is started on the node. `inspect` shows it as it is now, which takes as long as copying its variables.
+    fn started(&self, inspect: &dyn Fn() -> Inspection) {
+        let _ = inspect;
+    }
+
+    /// The same after each step that an archetype has committed.
+    fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
+        let _ = inspect;
+    }
 
     /// Runs work that may block or take long: on a thread of its own or, where nothing blocks, as a task.
     ///
@@ -83,6 +96,12 @@ pub trait Host: Send + Sync + 'static {
     /// # Errors
     /// If nobody listens there, or the address cannot be reached.
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Stream>>;
+
+    /// Binds a socket for datagrams to an address.
+    ///
+    /// # Errors
+    /// If the address is taken, or not one of this node.
+    fn bind(&self, at: SocketAddr) -> Boxed<io::Result<DatagramSocket>>;
 }
 
 thread_local! {
@@ -90,9 +109,14 @@ thread_local! {
     static CURRENT: RefCell<Option<Arc<dyn Host>>> = const { RefCell::new(None) };
 }
 
-/// The host of the task that is running.
+/// The host of the task that is running; none for the operating system.
+pub(crate) fn current() -> Option<Arc<dyn Host>> {
+    CURRENT.with_borrow(Clone::clone)
+}
+
+/// Uses the host of the task that is running.
 fn with<T>(use_it: impl FnOnce(&dyn Host) -> T) -> T {
-    match CURRENT.with_borrow(Clone::clone) {
+    match current() {
         Some(host) => use_it(&*host),
         None => use_it(&Os),
     }
@@ -145,7 +169,7 @@ impl Drop for Entered {
 
 /// A task on the host of this one, to be spawned: what a node does beside its archetypes.
 pub fn task<F: Future>(task: F) -> Within<F> {
-    Within { host: CURRENT.with_borrow(Clone::clone), task: Box::pin(task) }
+    Within { host: current(), task: Box::pin(task) }
 }
 
 /// Starts a task on the host of this one.

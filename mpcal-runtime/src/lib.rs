@@ -45,7 +45,7 @@ mod watched;
 pub use mpcal_values as value;
 
 pub use crate::{
-    archetype::{Archetype, Fairness, Model, Spawn, VisitVariables},
+    archetype::{Archetype, Fairness, Inspection, Model, Spawn, VisitVariables},
     binding::{witness, Access, Binding, Bound, Resource, Witnessed},
     cell::{Cell, Core, OutsideChange},
     driver::{Counters, Driver, Progress},

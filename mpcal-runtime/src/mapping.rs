@@ -2,7 +2,7 @@
 
 use crate::error::Step;
 use crate::section::Section;
-use crate::value::Data;
+use crate::value::{Data, Value};
 
 /// What survives what.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,6 +102,12 @@ pub trait MappingMacro: Send + 'static {
     /// Whether it is one variable, of which a read gives what was written last: a step log does not repeat what is long there.
     fn is_variable(&self) -> bool {
         false
+    }
+
+    /// The committed value of the variable that it stands for, if it holds that; with indices, a function of those that it has.
+    /// A simulation evaluates the invariants of the model on these values.
+    fn value(&self) -> Option<Value> {
+        None
     }
 }
 

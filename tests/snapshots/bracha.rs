@@ -351,7 +351,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Node(broadcast, started, echoed, ready, done) { Listen => listen }
+            Node(broadcast, started, echoed, ready, done) { Listen => listen }; refs
+            said, wish, delivered
         );
     }
     pub use node::{Node, NodeParameters};
@@ -444,7 +445,7 @@ mod model {
                 Ok(Label::Done)
             }
         }
-        rt::archetype!(Silence = "silence" { Fall => fall });
+        rt::archetype!(Silence = "silence" { Fall => fall }; refs said);
     }
     pub use silence::{Silence, SilenceParameters};
 

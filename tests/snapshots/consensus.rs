@@ -790,7 +790,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Server(promised, held, length, told) { Serve => serve });
+        rt::archetype!(
+            Server(promised, held, length, told) { Serve => serve }; refs inbox, send,
+            ask, decided, election, heartbeat, crash, term, origin, log
+        );
     }
     pub use server::{Server, ServerParameters};
 
@@ -865,7 +868,7 @@ mod model {
                 Ok(Label::Speak)
             }
         }
-        rt::archetype!(Store = "store" { Speak => speak });
+        rt::archetype!(Store = "store" { Speak => speak }; refs agreement);
     }
     pub use store::{Store, StoreParameters};
 

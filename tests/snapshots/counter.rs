@@ -542,7 +542,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Server(done, seen) { Serve => serve });
+        rt::archetype!(
+            Server(done, seen) { Serve => serve }; refs looks, votes, labels, wish,
+            screen
+        );
     }
     pub use server::{Server, ServerParameters};
 
@@ -717,7 +720,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear });
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs looks, votes, labels);
     }
     pub use hearing::{Hearing, HearingParameters};
 

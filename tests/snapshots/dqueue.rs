@@ -189,7 +189,7 @@ mod model {
                 }
             }
         }
-        rt::archetype!(Supplier(request, next, told) { Supply => supply });
+        rt::archetype!(Supplier(request, next, told) { Supply => supply }; refs network);
     }
     pub use supplier::{Supplier, SupplierParameters};
 
@@ -283,7 +283,9 @@ mod model {
                 Ok(Label::Ask)
             }
         }
-        rt::archetype!(Worker(answer, working) { Ask => ask, Take => take });
+        rt::archetype!(
+            Worker(answer, working) { Ask => ask, Take => take }; refs network, done
+        );
     }
     pub use worker::{Worker, WorkerParameters};
 

@@ -128,7 +128,7 @@ mod model {
                 }
             }
         }
-        rt::archetype!(Echoer(served) { Echo => echo });
+        rt::archetype!(Echoer(served) { Echo => echo }; refs network);
     }
     pub use echoer::{Echoer, EchoerParameters};
 
@@ -217,7 +217,7 @@ mod model {
                 Ok(Label::Say)
             }
         }
-        rt::archetype!(Caller(word) { Say => say, Hear => hear });
+        rt::archetype!(Caller(word) { Say => say, Hear => hear }; refs network);
     }
     pub use caller::{Caller, CallerParameters};
 

@@ -260,7 +260,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Replica(elements) { Serve => serve });
+        rt::archetype!(
+            Replica(elements) { Serve => serve }; refs news, others, requests, answers,
+            tick
+        );
     }
     pub use replica::{Replica, ReplicaParameters};
 

@@ -264,7 +264,7 @@ mod model {
                 Ok(Label::Balance)
             }
         }
-        rt::archetype!(Balance { Balance => balance });
+        rt::archetype!(Balance { Balance => balance }; refs questions, dead);
     }
     pub use balance::{Balance, BalanceParameters};
 
@@ -351,7 +351,7 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Server { Serve => serve });
+        rt::archetype!(Server { Serve => serve }; refs questions, answers, files);
     }
     pub use server::{Server, ServerParameters};
 
@@ -570,7 +570,7 @@ mod model {
         }
         rt::archetype!(
             Client(file, version, parts, tries, source) { Want => want, Ask => ask, Take
-            => take, Check => check }
+            => take, Check => check }; refs questions, answers, wish, told, late
         );
     }
     pub use client::{Client, ClientParameters};

@@ -174,7 +174,8 @@ mod model {
             }
         }
         rt::archetype!(
-            LockServer(message, waiting) { Serve => serve, Handle => handle }
+            LockServer(message, waiting) { Serve => serve, Handle => handle }; refs
+            network
         );
     }
     pub use lock_server::{LockServer, LockServerParameters};
@@ -291,7 +292,8 @@ mod model {
             }
         }
         rt::archetype!(
-            LockClient(answer) { Acquire => acquire, Granted => granted, Work => work }
+            LockClient(answer) { Acquire => acquire, Granted => granted, Work => work };
+            refs network, holding, rounds
         );
     }
     pub use lock_client::{LockClient, LockClientParameters};

@@ -140,7 +140,9 @@ mod model {
                 Ok(Label::Sign)
             }
         }
-        rt::archetype!(Desk { Sign => sign, Tell => tell });
+        rt::archetype!(
+            Desk { Sign => sign, Tell => tell }; refs signatures, visitor, told
+        );
     }
     pub use desk::{Desk, DeskParameters};
 
@@ -219,7 +221,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear });
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs signatures);
     }
     pub use hearing::{Hearing, HearingParameters};
 

@@ -680,7 +680,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Server(role, epoch, waits, owed, asked) { Serve => serve });
+        rt::archetype!(
+            Server(role, epoch, waits, owed, asked) { Serve => serve }; refs network,
+            requests, answer, dead, entries, answers
+        );
     }
     pub use server::{Server, ServerParameters};
 
@@ -752,7 +755,7 @@ mod model {
                 Ok(Label::Judge)
             }
         }
-        rt::archetype!(Judge(judged) { Judge => judge });
+        rt::archetype!(Judge(judged) { Judge => judge }; refs network);
     }
     pub use judge::{Judge, JudgeParameters};
 
@@ -909,7 +912,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Client(command, server) { Think => think, Ask => ask, Hear => hear }
+            Client(command, server) { Think => think, Ask => ask, Hear => hear }; refs
+            requests, answers, wish, told, late
         );
     }
     pub use client::{Client, ClientParameters};

@@ -295,7 +295,7 @@ mod model {
         }
         rt::archetype!(
             Relay(request, message, backend, tried) { Accept => accept, Forward =>
-            forward, Relay => relay }
+            forward, Relay => relay }; refs network, suspected
         );
     }
     pub use relay::{Relay, RelayParameters};
@@ -384,7 +384,9 @@ mod model {
                 Ok(Label::Receive)
             }
         }
-        rt::archetype!(Backend(work) { Receive => receive, Answer => answer });
+        rt::archetype!(
+            Backend(work) { Receive => receive, Answer => answer }; refs network, crashed
+        );
     }
     pub use backend::{Backend, BackendParameters};
 
@@ -493,7 +495,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Client(rounds, reply, id) { Request => request, Response => response }
+            Client(rounds, reply, id) { Request => request, Response => response }; refs
+            network, told
         );
     }
     pub use client::{Client, ClientParameters};
@@ -556,7 +559,7 @@ mod model {
                 Ok(Label::Done)
             }
         }
-        rt::archetype!(Fate = "fate" { Crash => crash });
+        rt::archetype!(Fate = "fate" { Crash => crash }; refs crashed);
     }
     pub use fate::{Fate, FateParameters};
 

@@ -3328,7 +3328,9 @@ mod model {
         rt::archetype!(
             Server(role, ballot, votes, fresh, next, r#match = "match", first, round,
             heard, resent, reads, handing, commit, applied) { Start => start, Serve =>
-            serve }
+            serve }; refs inbox, send, requests, answer, election, promise, promised,
+            heartbeat, change, transfer, crash, leader, term, vote, log, snapshot,
+            machine
         );
     }
     pub use server::{Server, ServerParameters};
@@ -3545,7 +3547,7 @@ mod model {
         }
         rt::archetype!(
             Client(number, command, again, seen, server) { Idle => idle, Ask => ask,
-            Answer => answer }
+            Answer => answer }; refs wish, requests, replies, patience, report
         );
     }
     pub use client::{Client, ClientParameters};

@@ -449,7 +449,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Replica(clocks, waiting) { Serve => serve });
+        rt::archetype!(
+            Replica(clocks, waiting) { Serve => serve }; refs network, others, wish,
+            told, entries
+        );
     }
     pub use replica::{Replica, ReplicaParameters};
 

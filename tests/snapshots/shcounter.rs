@@ -363,7 +363,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Member(ticket, promised, waiting, open, agreed) { Serve => serve }
+            Member(ticket, promised, waiting, open, agreed) { Serve => serve }; refs
+            network, others, wish, told, count
         );
     }
     pub use member::{Member, MemberParameters};

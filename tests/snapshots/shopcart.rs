@@ -355,7 +355,10 @@ mod model {
                 }
             }
         }
-        rt::archetype!(Shopper(seen) { Start => start, Shop => shop });
+        rt::archetype!(
+            Shopper(seen) { Start => start, Shop => shop }; refs cart, wish, screen,
+            crash
+        );
     }
     pub use shopper::{Shopper, ShopperParameters};
 
@@ -443,7 +446,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear });
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs carts);
     }
     pub use hearing::{Hearing, HearingParameters};
 

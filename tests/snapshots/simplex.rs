@@ -509,7 +509,10 @@ mod model {
                 Ok(Label::Listen)
             }
         }
-        rt::archetype!(Node(slot, tip, voted, skipped) { Listen => listen });
+        rt::archetype!(
+            Node(slot, tip, voted, skipped) { Listen => listen }; refs said, certified,
+            late, wish
+        );
     }
     pub use node::{Node, NodeParameters};
 
@@ -610,7 +613,7 @@ mod model {
                 Ok(Label::Read)
             }
         }
-        rt::archetype!(Reader(last) { Read => read });
+        rt::archetype!(Reader(last) { Read => read }; refs certified, log);
     }
     pub use reader::{Reader, ReaderParameters};
 

@@ -474,7 +474,10 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Replica(applied, entries, sessions) { Serve => serve });
+        rt::archetype!(
+            Replica(applied, entries, sessions) { Serve => serve }; refs wish, answer,
+            ask, decided, crash
+        );
     }
     pub use replica::{Replica, ReplicaParameters};
 
@@ -551,7 +554,7 @@ mod model {
                 Ok(Label::Speak)
             }
         }
-        rt::archetype!(Consensus = "consensus" { Speak => speak });
+        rt::archetype!(Consensus = "consensus" { Speak => speak }; refs agreement);
     }
     pub use consensus::{Consensus, ConsensusParameters};
 

@@ -278,7 +278,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Branch(payment) { Start => start, Serve => serve }, Start is local
+            Branch(payment) { Start => start, Serve => serve }, Start is local; refs
+            network, wish, crash, account, statement
         );
     }
     pub use branch::{Branch, BranchParameters};

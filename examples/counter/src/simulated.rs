@@ -65,6 +65,7 @@ async fn live(places: Arc<Places>, readers: Arc<Mutex<Readers>>, id: i64) -> Res
     let (mut node, mut page) = places.start(id, Some(&wal)).await?;
     node.stop_with(&wal);
     tokio::select! {
+        biased;
         ended = node.join() => drop(ended?),
         () = read(&mut page, &readers, id as usize - 1) => {}
     }

@@ -44,6 +44,7 @@ async fn live(nodes: Arc<Nodes>, turns: Arc<AtomicU32>, id: i64) -> Result<()> {
         }
     };
     tokio::select! {
+        biased;
         ended = running.node.join() => Ok(ended.map(drop)?),
         failed = work => failed,
     }

@@ -53,6 +53,7 @@ async fn ask(cluster: &Cluster) -> Result<()> {
         }
     };
     tokio::select! {
+        biased;
         () = all => Ok(()),
         ended = relay.join() => bail!("the relay has ended: {ended:?}"),
     }

@@ -13,7 +13,8 @@ use std::time::Duration;
 
 use anyhow::{bail, Result};
 use mpcal_check::linearizability::Operation;
-use mpcal_check::simulation::{self, Faults, World};
+use mpcal_check::simulation::{self, Faults, Simulation, World};
+use mpcal_check::Interpreted;
 use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
 use raftkv::cluster::Cluster;
@@ -24,9 +25,11 @@ use crate::history::{Asked, Seen};
 use crate::invariants::Observer;
 
 const CLIENTS: u64 = 5;
-/// Commands of each client, which are spread over the time in which something goes wrong.
+/// Commands of each client. They are spread over the time in which something goes wrong, and the last one comes after it.
 const COMMANDS: usize = 30;
 const KEYS: u64 = 3;
+/// How many servers a cluster may have.
+const SIZES: [usize; 4] = [3, 3, 4, 5];
 /// Commands may take as long as anything goes wrong.
 const PATIENCE: Duration = Duration::from_secs(3600);
 /// How long the lone writer goes on.
@@ -39,9 +42,9 @@ fn faults() -> Faults {
 }
 
 /// Each seed has its own settings: some mistakes need an even number of servers, or entries that travel one by one.
-fn cluster(seed: u64, lease_reads: bool) -> Arc<Cluster> {
+fn cluster(seed: u64, sizes: &[usize], lease_reads: bool) -> Arc<Cluster> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    let (count, window, pre_vote) = ([3, 3, 4, 5][rng.usize(..4)], [1, 2, 64][rng.usize(..3)], rng.bool());
+    let (count, window, pre_vote) = (sizes[rng.usize(..sizes.len())], [1, 2, 64][rng.usize(..3)], rng.bool());
     // Little is kept, so that snapshots are made and sent, and clients are forgotten.
     let little = Constants { batch: 16, sessions: 16, history: 8, ..config::constants(count, 8) };
     let constants = Constants { lease_reads, window, pre_vote, ..little };
@@ -75,7 +78,10 @@ async fn client(world: World, id: u64, cluster: &Cluster, observer: &Mutex<Obser
         if number % 2 == 0 {
             client = Client::new(cluster.clients(), None, PATIENCE);
         }
-        world.wait(Duration::from_secs(1)).await;
+        match number + 1 {
+            COMMANDS => world.calm().await,
+            _ => world.wait(Duration::from_secs(1)).await,
+        }
         let asked = Asked::new(world.below(3), world.below(KEYS), format!("{id}/{number}"));
         let called = world.elapsed();
         let returned = match asked.call(&client).await {
@@ -98,6 +104,8 @@ async fn writer(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observe
         client.put("key", &value).await?;
         observer.lock().told = [value.into()].into();
     }
+    world.calm().await;
+    client.put("key", "last").await?;
     Ok(())
 }
 
@@ -128,6 +136,31 @@ fn a_bare_quorum_loses_nothing_whatever_the_seed() {
     check(1, false, &faults, |count| count / 2 + 1, writer);
 }
 
+/// The model's own invariants, which take much longer than those in Rust.
+#[test]
+fn the_invariants_of_the_model_hold_after_each_step() {
+    let compilation =
+        mpcal_build::Config::new().configuration("tests/simulated.cfg").compilation("raftkv.tla".as_ref());
+    let model = Interpreted::new(&compilation.expect("it can be read")).expect("the configuration fits");
+    let checked = simulation::check(1, |mut simulation| {
+        let cluster = cluster(simulation.seed(), &[3], false);
+        let observer = deploy(&mut simulation, &cluster, 3, &faults());
+        simulation.invariants_of(&model).run(|world| clients(world, cluster, observer))
+    });
+    println!("{checked}");
+}
+
+/// Adds the first servers of a cluster to a simulation.
+fn deploy(simulation: &mut Simulation, cluster: &Arc<Cluster>, count: usize, faults: &Faults) -> Arc<Mutex<Observer>> {
+    let observer = Arc::new(Mutex::new(Observer::default()));
+    for id in cluster.servers.keys().copied().take(count) {
+        let (cluster, observer) = (cluster.clone(), observer.clone());
+        simulation.node(format!("server {id}"), move || server(cluster.clone(), id, observer.clone()));
+    }
+    simulation.faults(faults.varied(simulation.seed()));
+    observer
+}
+
 /// `running` says how many of a cluster's servers are ever started.
 fn check<F: Future<Output = Result<()>>>(
     seeds: u64,
@@ -137,11 +170,8 @@ fn check<F: Future<Output = Result<()>>>(
     scene: fn(World, Arc<Cluster>, Arc<Mutex<Observer>>) -> F,
 ) {
     let checked = simulation::check(seeds, |mut simulation| {
-        let (cluster, observer) = (cluster(simulation.seed(), lease_reads), Arc::new(Mutex::new(Observer::default())));
-        for id in cluster.servers.keys().copied().take(running(cluster.servers.len())) {
-            let (cluster, observer) = (cluster.clone(), observer.clone());
-            simulation.node(format!("server {id}"), move || server(cluster.clone(), id, observer.clone()));
-        }
+        let cluster = cluster(simulation.seed(), &SIZES, lease_reads);
+        let observer = deploy(&mut simulation, &cluster, running(cluster.servers.len()), faults);
         let elections = observer.clone();
         simulation.invariant("ElectionSafety", move || elections.lock().election_safety());
         let (votes, count) = (observer.clone(), cluster.servers.len());
@@ -155,7 +185,6 @@ fn check<F: Future<Output = Result<()>>>(
             }
             logs.lock().nothing_can_be_undone(count)
         });
-        simulation.faults(faults.varied(simulation.seed()));
         simulation.run(|world| scene(world, cluster, observer))
     });
     println!("{checked}");

@@ -72,6 +72,7 @@ async fn live(shop: Arc<Mutex<Shop>>, id: i64) -> Result<()> {
     let (mut node, changes, seen) = place.start(Some(&wal)).await?;
     node.stop_with(&wal);
     tokio::select! {
+        biased;
         ended = node.join() => drop(ended?),
         () = buy(&shop, id, &changes, &seen) => {}
     }

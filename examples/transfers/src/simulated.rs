@@ -65,6 +65,7 @@ async fn live(arguments: Arc<Arguments>, told: Arc<Told>, id: i64) -> Result<()>
         std::future::pending().await
     };
     tokio::select! {
+        biased;
         ended = node.join() => Ok(ended.map(drop)?),
         failed = show => failed,
         () = pay => Ok(()),

@@ -16,7 +16,7 @@ Examples:
   mpcal-build init work --template queue            start from a whole system
   mpcal-build init counter --mpcal ~/src/mpcal      with the crates of that checkout
 
-The crates `mpcal-runtime` and `mpcal-build` are not in a registry: they are taken from a checkout, and so are templates.")]
+The crates `mpcal-*` are not in a registry: they are taken from a checkout, and so are templates.")]
 pub(super) struct Init {
     /// The directory to make; its name becomes that of the crate.
     directory: PathBuf,
@@ -31,10 +31,11 @@ pub(super) struct Init {
 const MODEL: &str = include_str!("init/counter.tla");
 const CONFIG: &str = include_str!("init/counter.cfg");
 const MAIN: &str = include_str!("init/main.rs.txt");
+const TEST: &str = include_str!("init/simulated.rs.txt");
 const BUILD: &str = "fn main() {\n    mpcal_build::build(\"counter.tla\");\n}\n";
 
 /// What a crate depends on.
-const CRATES: [&str; 2] = ["mpcal-runtime", "mpcal-build"];
+const CRATES: [&str; 3] = ["mpcal-runtime", "mpcal-build", "mpcal-check"];
 
 /// Where this command was built: the checkout, if it is there still.
 pub(super) const BUILT_IN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -74,14 +75,16 @@ impl Init {
             return template::make(&checkout, example, name, &self.directory);
         }
         let manifest = manifest(name, &checkout);
-        let source = self.directory.join("src");
-        fs::create_dir_all(&source).map_err(|e| refusal(&source, e.to_string()))?;
+        for folder in ["src", "tests"].map(|folder| self.directory.join(folder)) {
+            fs::create_dir_all(&folder).map_err(|e| refusal(&folder, e.to_string()))?;
+        }
         let files = [
             ("Cargo.toml", &manifest[..]),
             ("counter.tla", MODEL),
             ("counter.cfg", CONFIG),
             ("build.rs", BUILD),
             ("src/main.rs", MAIN),
+            ("tests/simulated.rs", TEST),
             (".gitignore", "target\nstates\n"),
         ];
         for (file, text) in files {
@@ -118,7 +121,7 @@ pub(super) fn checkout(named: Option<&Path>, built_in: &Path) -> Result<PathBuf,
     let lacks = |root: &Path| CRATES.into_iter().find(|c| !root.join(c).join("Cargo.toml").is_file());
     match (named, lacks(named.unwrap_or(built_in))) {
         (Some(root), Some(missing)) => Err(Refusal {
-            help: Some("give the root of a checkout of mpcal, the directory in which both crates are".to_owned()),
+            help: Some("give the root of a checkout of mpcal, the directory in which its crates are".to_owned()),
             ..refusal(root, format!("there is no crate `{missing}` in it"))
         }),
         (None, Some(_)) => Err(Refusal {
@@ -133,11 +136,25 @@ pub(super) fn checkout(named: Option<&Path>, built_in: &Path) -> Result<PathBuf,
 }
 
 fn manifest(name: &str, checkout: &Path) -> String {
-    let [runtime, build] = CRATES.map(|c| format!("{:?}", checkout.join(c).display().to_string()));
+    let [runtime, build, check] = CRATES.map(|name| checkout.join(name));
     format!(
-        "[package]\nname = {name:?}\nversion = \"0.1.0\"\nedition = \"2021\"\n\n[dependencies]\nmpcal-runtime = {{ path = {runtime} \
-         }}\ntokio = {{ version = \"1\", features = [\"macros\", \"rt-multi-thread\"] }}\n\n[build-dependencies]\n\
-         mpcal-build = {{ path = {build}, default-features = false }}\n\n[workspace]\n"
+        r#"[package]
+name = {name:?}
+version = "0.1.0"
+edition = "2021"
+
+[dependencies]
+mpcal-runtime = {{ path = {runtime:?} }}
+tokio = {{ version = "1", features = ["macros", "rt-multi-thread", "time"] }}
+
+[dev-dependencies]
+mpcal-check = {{ path = {check:?} }}
+
+[build-dependencies]
+mpcal-build = {{ path = {build:?}, default-features = false }}
+
+[workspace]
+"#
     )
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use tokio::time::{sleep, Instant};
 
+use super::faults::Edge;
 use super::plan::{seconds, Fault};
 use super::world::{NodeId, World};
 
@@ -98,11 +99,11 @@ impl World {
     pub(super) fn reach(&self, node: NodeId, moment: Moment) {
         let Some(fault) = self.ambushes().strike(self.name(node), moment) else { return };
         self.tell(format_args!("{moment}: {fault}"));
-        self.begin(&fault);
+        self.apply(&fault, Edge::Begins);
         let world = self.clone();
         tokio::spawn(async move {
             sleep(fault.lasts().unwrap_or_default()).await;
-            world.finish(&fault);
+            world.apply(&fault, Edge::Ends);
         });
     }
 }

@@ -13,18 +13,37 @@ use fastrand::Rng;
 use mpcal_runtime::host::{Access, Disk, DiskFile};
 use parking_lot::Mutex;
 
+use crate::key::checksum;
+
 /// This much is written at once or not at all.
 const SECTOR: usize = 512;
 
 /// The largest file.
 const MOST: u64 = 1 << 32;
 
+/// What its errors say.
+const FULL: &str = "the simulated disk is full";
+const FAILED: &str = "the simulated disk has failed";
+
+/// Whether a process has failed because of its disk.
+pub(super) fn is_quoted_in(error: &str) -> bool {
+    error.contains(FULL) || error.contains(FAILED)
+}
+
 /// The disk of a node.
 #[derive(Debug, Default)]
 pub(super) struct Files {
     state: Mutex<State>,
     faults: Arc<Faults>,
-    flush_count: Arc<AtomicU64>,
+    counts: Arc<Counts>,
+}
+
+/// What was done to a disk.
+#[derive(Debug, Default)]
+struct Counts {
+    flushes: AtomicU64,
+    /// A hash of all that was written, in its order.
+    written: AtomicU64,
 }
 
 /// What is wrong with a disk.
@@ -38,7 +57,7 @@ impl Faults {
     /// Whether a file may be longer than it is.
     fn space(&self) -> io::Result<()> {
         if self.is_full.load(Ordering::Relaxed) {
-            return Err(io::ErrorKind::StorageFull.into());
+            return Err(io::Error::new(io::ErrorKind::StorageFull, FULL));
         }
         Ok(())
     }
@@ -81,7 +100,12 @@ impl Content {
 impl Files {
     /// How often a file has been flushed.
     pub(super) fn flush_count(&self) -> u64 {
-        self.flush_count.load(Ordering::Relaxed)
+        self.counts.flushes.load(Ordering::Relaxed)
+    }
+
+    /// A hash of all that was ever written to it.
+    pub(super) fn hash(&self) -> u64 {
+        self.counts.written.load(Ordering::Relaxed)
     }
 
     /// Whether nothing can be added from now on.
@@ -89,19 +113,15 @@ impl Files {
         self.faults.is_full.store(is_full, Ordering::Relaxed);
     }
 
-    pub(super) fn is_full(&self) -> bool {
-        self.faults.is_full.load(Ordering::Relaxed)
-    }
-
-    /// Has the next flush fail.
-    pub(super) fn fail_next_flush(&self) {
-        self.faults.next_flush_fails.store(true, Ordering::Relaxed);
+    /// Whether the next flush fails.
+    pub(super) fn fail_next_flush(&self, fails: bool) {
+        self.faults.next_flush_fails.store(fails, Ordering::Relaxed);
     }
 
     /// The process is gone; what it has written is there.
     pub(super) fn unlock(&self) {
         self.state.lock().locks.clear();
-        self.faults.next_flush_fails.store(false, Ordering::Relaxed);
+        self.fail_next_flush(false);
     }
 
     /// The power is gone.
@@ -129,7 +149,7 @@ impl Files {
 struct Open {
     content: Arc<Mutex<Content>>,
     at: usize,
-    flush_count: Arc<AtomicU64>,
+    counts: Arc<Counts>,
     faults: Arc<Faults>,
 }
 
@@ -155,6 +175,8 @@ impl Write for Open {
         content.dirty.push(self.at..end);
         content.bytes[self.at..end].copy_from_slice(bytes);
         self.at = end;
+        let written = &self.counts.written;
+        written.store(written.load(Ordering::Relaxed).rotate_left(1).wrapping_add(checksum(bytes)), Ordering::Relaxed);
         Ok(bytes.len())
     }
 
@@ -178,10 +200,10 @@ impl Seek for Open {
 impl DiskFile for Open {
     fn sync(&mut self) -> io::Result<()> {
         if self.faults.next_flush_fails.swap(false, Ordering::Relaxed) {
-            return Err(io::Error::other("the disk has failed"));
+            return Err(io::Error::other(FAILED));
         }
         self.content.lock().flush();
-        self.flush_count.fetch_add(1, Ordering::Relaxed);
+        self.counts.flushes.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
@@ -215,7 +237,7 @@ impl Disk for Files {
         if access == Access::Create {
             content.lock().bytes.clear();
         }
-        Ok(Box::new(Open { content, at: 0, flush_count: self.flush_count.clone(), faults: self.faults.clone() }))
+        Ok(Box::new(Open { content, at: 0, counts: self.counts.clone(), faults: self.faults.clone() }))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -281,5 +303,19 @@ mod tests {
             losses += usize::from(left == "flushed");
         }
         assert!((1..20).contains(&losses), "{losses}");
+    }
+
+    #[test]
+    fn a_loss_of_power_tears_a_write_between_its_sectors() {
+        let left = |seed| {
+            let (files, path, mut left) = (Files::default(), Path::new("log"), Vec::new());
+            files.open(path, Access::Create).unwrap().write_all(&[1; 2 * SECTOR]).unwrap();
+            files.sync_directory(Path::new("")).unwrap();
+            files.lose_power(&mut Rng::with_seed(seed));
+            files.open(path, Access::Read).unwrap().read_to_end(&mut left).unwrap();
+            left.into_iter().step_by(SECTOR).collect::<Vec<_>>()
+        };
+        let all: std::collections::BTreeSet<_> = (0..40).map(left).collect();
+        assert_eq!(all, [vec![], vec![0, 1], vec![1], vec![1, 1]].into());
     }
 }

@@ -8,7 +8,8 @@ use std::sync::{Arc, Weak};
 use std::task::{ready, Context, Poll, Waker};
 use std::time::{Duration, SystemTime};
 
-use mpcal_runtime::host::{Accept, Boxed, Disk, Host, Listener, Stream};
+use mpcal_runtime::host::{Accept, Boxed, DatagramSocket, Disk, Host, Listener, Stream};
+use mpcal_runtime::Inspection;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::Notify;
@@ -128,6 +129,15 @@ impl Host for Life {
         Poll::Pending
     }
 
+    fn started(&self, inspect: &dyn Fn() -> Inspection) {
+        self.world.observe(inspect, |observer, archetype| observer.start(self.world.name(self.node), archetype));
+    }
+
+    fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
+        self.world.observe(inspect, |observer, archetype| observer.step(self.world.name(self.node), archetype));
+        self.world.look();
+    }
+
     fn run_apart(&self, _: &str, work: Boxed<()>) -> io::Result<()> {
         tokio::spawn(slowed(self.me(), work));
         Ok(())
@@ -152,6 +162,10 @@ impl Host for Life {
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Stream>> {
         Box::pin(self.world.clone().connect(self.me(), to))
     }
+
+    fn bind(&self, at: SocketAddr) -> Boxed<io::Result<DatagramSocket>> {
+        Box::pin(std::future::ready(self.world.bind(self.me(), at)))
+    }
 }
 
 /// Work on a disk, which takes its time whenever it goes on.
@@ -168,6 +182,7 @@ async fn slowed(life: Arc<Life>, mut work: Boxed<()>) {
         let flush_count = disk.flush_count();
         let polled = work.as_mut().poll(cx);
         if disk.flush_count() > flush_count {
+            world.tell(format_args!("{} flushes, hash {:08x}", world.name(*node), disk.hash() as u32));
             world.flushed(*node);
         }
         polled

@@ -18,6 +18,7 @@ use tokio::time::{sleep_until, timeout, Instant};
 
 use super::host::Life;
 use super::world::{NodeId, World};
+use crate::key::checksum;
 
 /// How many bytes wait at each end of a connection, at most.
 const BUFFER: usize = 1 << 16;
@@ -41,7 +42,8 @@ type Piece = (Instant, Vec<u8>);
 #[derive(Default)]
 pub(super) struct Network {
     listeners: Mutex<BTreeMap<SocketAddr, Listener>>,
-    links: Mutex<Links>,
+    /// How many faults keep bytes from getting from one node to another.
+    blocked: Mutex<BTreeMap<(NodeId, NodeId), usize>>,
     /// Called when something may pass that could not before. It wakes in the order of waiting, as nothing else of tokio does
     /// that several can wait for.
     opened: Notify,
@@ -59,41 +61,17 @@ struct Wire {
     task: AbortHandle,
 }
 
-/// The state of the links between nodes.
-#[derive(Default)]
-struct Links {
-    /// How many faults keep bytes from getting from one node to another.
-    blocked: BTreeMap<(NodeId, NodeId), usize>,
-    /// How much longer it takes from a node.
-    slow: BTreeMap<NodeId, Duration>,
-}
-
-impl Links {
-    fn is_open(&self, from: NodeId, to: NodeId) -> bool {
-        self.blocked.get(&(from, to)).is_none_or(|count| *count == 0)
-    }
-}
-
 impl Network {
-    /// Lets nothing pass from any of some nodes to any of others, until it is unblocked as often.
-    pub(super) fn block(&self, from: &[NodeId], to: &[NodeId]) {
-        self.change(from, to, |count| *count += 1);
-    }
-
-    pub(super) fn unblock(&self, from: &[NodeId], to: &[NodeId]) {
-        self.change(from, to, |count| *count = count.saturating_sub(1));
-    }
-
-    fn change(&self, from: &[NodeId], to: &[NodeId], change: impl Fn(&mut usize)) {
-        let links = &mut *self.links.lock();
+    /// Changes how many faults let nothing pass from any of some nodes to any of others.
+    pub(super) fn block(&self, from: &[NodeId], to: &[NodeId], change: impl Fn(&mut usize)) {
+        let blocked = &mut *self.blocked.lock();
         let pairs = from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to)));
-        pairs.filter(|(from, to)| from != to).for_each(|pair| change(links.blocked.entry(pair).or_default()));
+        pairs.for_each(|pair| change(blocked.entry(pair).or_default()));
         self.opened.notify_waiters();
     }
 
-    /// What a node sends takes this much longer from now on.
-    pub(super) fn slow(&self, from: NodeId, by: Duration) {
-        self.links.lock().slow.insert(from, by);
+    pub(super) fn is_open(&self, from: NodeId, to: NodeId) -> bool {
+        self.blocked.lock().get(&(from, to)).is_none_or(|count| *count == 0)
     }
 
     /// Breaks all connections of a node.
@@ -118,7 +96,7 @@ impl Network {
             let mut opened = pin!(self.opened.notified());
             // From here on no call is missed.
             opened.as_mut().enable();
-            if self.links.lock().is_open(from, to) {
+            if self.is_open(from, to) {
                 return;
             }
             opened.await;
@@ -133,21 +111,22 @@ impl Network {
     }
 }
 
+/// An address unless it is taken; port 0 stands for the first one that is not.
+pub(super) fn free_address(at: SocketAddr, is_taken: impl Fn(SocketAddr) -> bool) -> io::Result<SocketAddr> {
+    let ports = if at.port() == 0 { 49_152..=u16::MAX } else { at.port()..=at.port() };
+    let free = ports.map(|port| SocketAddr::new(at.ip(), port)).find(|at| !is_taken(*at));
+    free.ok_or_else(|| io::ErrorKind::AddrInUse.into())
+}
+
 impl World {
     /// Listens at an address, or at one that is free.
     pub(super) fn listen(
         &self,
         life: Arc<Life>,
-        mut at: SocketAddr,
+        at: SocketAddr,
     ) -> io::Result<(SocketAddr, UnboundedReceiver<Incoming>)> {
         let network = self.network();
-        if at.port() == 0 {
-            let free = (49_152..=u16::MAX).find(|port| network.find(SocketAddr::new(at.ip(), *port)).is_none());
-            at.set_port(free.ok_or(io::ErrorKind::AddrInUse)?);
-        }
-        if network.find(at).is_some() {
-            return Err(io::ErrorKind::AddrInUse.into());
-        }
+        let at = free_address(at, |at| network.find(at).is_some())?;
         let (sender, receiver) = unbounded_channel();
         network.listeners.lock().insert(at, Listener { life, sender });
         Ok((at, receiver))
@@ -168,7 +147,7 @@ impl World {
         let (life, listener) = network.find(to).ok_or(io::ErrorKind::ConnectionRefused)?;
         let ((here, near), (far, there)) = (tokio::io::duplex(BUFFER), tokio::io::duplex(BUFFER));
         let address = SocketAddr::from(([10, 255, 0, from.node.0 as u8], self.port()));
-        self.note(|| format!("{} connects to {}", self.name(from.node), self.name(node)));
+        self.tell(format_args!("{} connects to {}", self.name(from.node), self.name(node)));
         listener.send((Stream::new(there), address)).map_err(|_| io::ErrorKind::ConnectionRefused)?;
         let (world, nodes) = (self.clone(), [from.node, node]);
         let task = tokio::spawn(async move { world.wire([from, life], near, far).await }).abort_handle();
@@ -194,7 +173,7 @@ impl World {
             () = gone => {}
             _ = async { tokio::try_join!(biased; self.carry(a, b, from_a, to_b), self.carry(b, a, from_b, to_a)) } => {}
         }
-        self.note(|| format!("a connection of {} and {} ends", self.name(a), self.name(b)));
+        self.tell(format_args!("a connection of {} and {} ends", self.name(a), self.name(b)));
     }
 
     /// Carries bytes from one node to another, until one closes its end; fails if the other does not want them.
@@ -236,7 +215,7 @@ impl World {
         while let Some((due, bytes)) = on_the_way.recv().await {
             sleep_until(due).await;
             self.network().open(from, to).await;
-            self.note(|| format!("{} bytes from {} to {}", bytes.len(), self.name(from), self.name(to)));
+            self.note_bytes(&bytes, from, to);
             writer.write_all(&bytes).await?;
             self.heard(from);
         }
@@ -245,8 +224,13 @@ impl World {
     }
 
     /// When something arrives that a node sends now.
-    fn arrival(&self, from: NodeId) -> Instant {
-        let slow = self.network().links.lock().slow.get(&from).copied().unwrap_or_default();
-        Instant::now() + slow + self.latency()
+    pub(super) fn arrival(&self, from: NodeId) -> Instant {
+        Instant::now() + self.troubles(from).network_delay + self.latency()
+    }
+
+    /// Adds bytes that have arrived to the trace.
+    pub(super) fn note_bytes(&self, bytes: &[u8], from: NodeId, to: NodeId) {
+        let (count, from, to) = (bytes.len(), self.name(from), self.name(to));
+        self.tell(format_args!("{count} bytes from {from} to {to}, hash {:08x}", checksum(bytes) as u32));
     }
 }

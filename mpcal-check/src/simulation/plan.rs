@@ -25,18 +25,59 @@ pub enum Fault {
     Deaf(String, Duration),
     /// Everything that a node sends takes this much longer, for a time.
     Slow(String, Duration, Duration),
+    /// For a time, a quarter of the datagrams that a node sends are lost, and a quarter arrive twice.
+    Flaky(String, Duration),
     /// All connections of a node break.
     Cut(String),
     /// There is no space on the disk of a node for a time.
     FullDisk(String, Duration),
-    /// The next flush of a node fails.
+    /// The next flush of a node fails, unless the node dies first, or everything is well first, which takes at least a second.
     FailedFlush(String),
-    /// The clock of a node is suddenly ahead by this much more.
+    /// The clock of a node is suddenly ahead by this much more. Timers that are running already keep their length.
     ClockJump(String, Duration),
     /// Everything that a node writes takes this much longer to reach its disk, for a time.
     SlowDisk(String, Duration, Duration),
     /// For a time, one in so many nodes that get to a moment lose power, are killed or are cut off right then.
     Ambush(Moment, u32, Duration),
+}
+
+impl Fault {
+    /// The nodes that it happens to.
+    pub(super) fn nodes(&self) -> &[String] {
+        match self {
+            Self::PowerLoss(node, _)
+            | Self::Kill(node, _)
+            | Self::Pause(node, _)
+            | Self::Deaf(node, _)
+            | Self::Slow(node, ..)
+            | Self::Flaky(node, _)
+            | Self::Cut(node)
+            | Self::FullDisk(node, _)
+            | Self::FailedFlush(node)
+            | Self::ClockJump(node, _)
+            | Self::SlowDisk(node, ..) => std::slice::from_ref(node),
+            Self::Partition(nodes, _) | Self::Split(nodes, _) => nodes,
+            Self::Ambush(..) => &[],
+        }
+    }
+
+    /// How long it lasts, if it does.
+    pub(super) fn lasts(&self) -> Option<Duration> {
+        match self {
+            Self::PowerLoss(_, time)
+            | Self::Kill(_, time)
+            | Self::Pause(_, time)
+            | Self::Partition(_, time)
+            | Self::Split(_, time)
+            | Self::Deaf(_, time)
+            | Self::Slow(_, _, time)
+            | Self::Flaky(_, time)
+            | Self::SlowDisk(_, _, time)
+            | Self::Ambush(_, _, time)
+            | Self::FullDisk(_, time) => Some(*time),
+            Self::Cut(_) | Self::FailedFlush(_) | Self::ClockJump(..) => None,
+        }
+    }
 }
 
 impl fmt::Display for Fault {
@@ -49,6 +90,7 @@ impl fmt::Display for Fault {
             Self::Split(nodes, time) => write!(f, "{} cut off from all but the scene for {time:.1?}", nodes.join(", ")),
             Self::Deaf(node, time) => write!(f, "nothing reaches {node} for {time:.1?}"),
             Self::Slow(node, by, time) => write!(f, "what {node} sends takes {by:.1?} longer for {time:.1?}"),
+            Self::Flaky(node, time) => write!(f, "datagrams of {node} are lost and duplicated for {time:.1?}"),
             Self::Cut(node) => write!(f, "the connections of {node} break"),
             Self::FullDisk(node, time) => write!(f, "the disk of {node} is full for {time:.1?}"),
             Self::FailedFlush(node) => write!(f, "the next flush of {node} fails"),
@@ -78,11 +120,13 @@ pub struct Faults {
     pub deafness: f64,
     /// [`Fault::Slow`]. Default: 2.
     pub slowness: f64,
+    /// [`Fault::Flaky`], for systems that use datagrams. Default: 0.
+    pub flakiness: f64,
     /// [`Fault::Cut`]. Default: 6.
     pub cuts: f64,
-    /// [`Fault::FullDisk`]. A node that fails because of it is started again when there is space. Default: 1.
+    /// [`Fault::FullDisk`]. Default: 1.
     pub full_disks: f64,
-    /// [`Fault::FailedFlush`]. A node that fails because of it is started again after a second. Default: 1.
+    /// [`Fault::FailedFlush`]. Default: 1.
     pub failed_flushes: f64,
     /// [`Fault::ClockJump`]. Default: 2.
     pub clock_jumps: f64,
@@ -106,6 +150,7 @@ impl Default for Faults {
             splits: 0.0,
             deafness: 2.0,
             slowness: 2.0,
+            flakiness: 0.0,
             cuts: 6.0,
             full_disks: 1.0,
             failed_flushes: 1.0,
@@ -148,6 +193,7 @@ impl Faults {
             clock_jumps: vary(self.clock_jumps),
             slow_disks: vary(self.slow_disks),
             ambushes: vary(self.ambushes),
+            flakiness: vary(self.flakiness),
             drift: self.drift,
         }
     }
@@ -164,6 +210,7 @@ impl Faults {
             splits: 0.0,
             deafness: 0.0,
             slowness: 0.0,
+            flakiness: 0.0,
             cuts: 0.0,
             full_disks: 0.0,
             failed_flushes: 0.0,
@@ -230,13 +277,18 @@ impl Plan {
             Fault::Ambush(Moment::ALL[rng.usize(..Moment::ALL.len())], rng.u32(2..=8), long(rng))
         });
         add(rng, faults.splits, &|rng| Fault::Split(some(rng), long(rng)));
+        add(rng, faults.flakiness, &|rng| Fault::Flaky(one(rng), long(rng)));
         plan.sort_by_key(|(at, _)| *at);
         Self(plan)
     }
 
-    /// The faults at these places.
-    pub(super) fn only(&self, places: &[usize]) -> Self {
-        Self(places.iter().filter_map(|place| self.0.get(*place)).cloned().collect())
+    /// When its last fault ends.
+    pub(super) fn end(&self) -> Duration {
+        let time = |fault: &Fault| match fault {
+            Fault::FailedFlush(_) => Duration::from_secs(1),
+            _ => fault.lasts().unwrap_or_default(),
+        };
+        self.0.iter().map(|(at, fault)| *at + time(fault)).max().unwrap_or_default()
     }
 }
 

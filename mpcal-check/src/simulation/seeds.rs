@@ -3,11 +3,13 @@
 use std::env;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
+use std::mem::discriminant;
+use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{Run, Simulation, Trace};
+use super::{Failure, Run, Simulation, Trace};
 
-/// One in this many seeds is run twice, to see that it decides everything.
+/// The first seed and then one in this many is run twice, to see that it decides everything.
 const TWICE: u64 = 16;
 
 /// How many runs may be spent on making a plan shorter, and how long that may take.
@@ -19,7 +21,7 @@ const SHRINKING: Duration = Duration::from_secs(60);
 pub struct Checked {
     /// How many seeds were run.
     pub seeds: u64,
-    /// How many faults there were.
+    /// How many faults happened, without the strikes of ambushes.
     pub faults: u64,
     /// How much time passed in their worlds.
     pub simulated: Duration,
@@ -73,12 +75,9 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> Checked {
         checked.simulated += found.simulated;
         checked.elapsed = start.elapsed();
         if found.outcome.is_err() {
-            let places = only.clone().unwrap_or_else(|| (0..found.plan.0.len()).collect());
-            let (places, found) =
-                shrink(&run, places, found, number("SHRINKING").map_or(SHRINKING, Duration::from_secs));
-            panic!("{}", report(&found, &places));
+            panic!("{}", report(&shrink(&run, found, number("SHRINKING").map_or(SHRINKING, Duration::from_secs))));
         }
-        if (seed % TWICE == 0 || one.is_some()) && run(again()).trace != found.trace {
+        if (seed - first).is_multiple_of(TWICE) && run(again()).trace != found.trace {
             let [one, other] = [(); 2].map(|()| run(Simulation { trace: Trace::whole(), ..again() }).trace);
             let difference = one.first_difference(&other).unwrap_or("two other runs are equal".to_owned());
             panic!("seed {seed} does not decide everything; two runs differ in {difference}");
@@ -88,46 +87,64 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> Checked {
     checked
 }
 
-/// Leaves out faults as long as the run fails without them.
-fn shrink<T>(
-    run: &impl Fn(Simulation) -> Run<T>,
-    mut places: Vec<usize>,
-    mut found: Run<T>,
-    limit: Duration,
-) -> (Vec<usize>, Run<T>) {
-    let (start, mut attempts, mut size) = (Instant::now(), 0, places.len().div_ceil(2));
+/// Leaves out faults as long as the run fails in the same way without them.
+fn shrink<T>(run: &impl Fn(Simulation) -> Run<T>, mut found: Run<T>, limit: Duration) -> Run<T> {
+    let (start, mut attempts, mut size) = (Instant::now(), 0, found.places.len().div_ceil(2));
     while size > 0 {
-        let mut at = 0;
-        while at < places.len() {
+        let (mut at, before) = (0, found.places.len());
+        while at < found.places.len() {
             attempts += 1;
             if attempts > ATTEMPTS || start.elapsed() >= limit {
-                return (places, found);
+                return found;
             }
-            let mut fewer = places.clone();
-            fewer.drain(at..(at + size).min(places.len()));
-            let less = run(Simulation { only: Some(fewer.clone()), ..Simulation::new(found.seed) });
-            if less.outcome.is_err() {
-                (places, found) = (fewer, less);
-            } else {
-                at += size;
+            let mut fewer = found.places.clone();
+            fewer.drain(at..(at + size).min(fewer.len()));
+            let less = run(Simulation { only: Some(fewer), ..Simulation::new(found.seed) });
+            match (&found.outcome, &less.outcome) {
+                (Err(one), Err(other)) if is_alike(one, other) => found = less,
+                _ => at += size,
             }
         }
-        size /= 2;
+        // Without one fault another may no longer be needed.
+        size = if size == 1 && found.places.len() < before { 1 } else { size / 2 };
     }
-    (places, found)
+    found
 }
 
-fn report<T>(run: &Run<T>, places: &[usize]) -> String {
-    let Run { seed, plan, outcome, trace, simulated, .. } = run;
+/// Whether two failures are of one kind and begin with the same words. Numbers and what follows differ from run to run.
+fn is_alike(one: &Failure, other: &Failure) -> bool {
+    let gist = |failure: &Failure| match failure {
+        Failure::Invariant(name, _) => vec![name.clone()],
+        Failure::Node(_, text) | Failure::Unchecked(text) | Failure::Scene(text) => {
+            let words = text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
+            words.take(3).map(str::to_owned).collect()
+        }
+        Failure::NoProgress(_) => Vec::new(),
+    };
+    discriminant(one) == discriminant(other) && gist(one) == gist(other)
+}
+
+fn report<T>(run: &Run<T>) -> String {
+    let Run { seed, plan, places, outcome, trace, simulated, .. } = run;
     let failure = outcome.as_ref().err().map(ToString::to_string).unwrap_or_default();
     let places: Vec<_> = places.iter().map(ToString::to_string).collect();
     format!(
-        "seed {seed} fails after {:.3}s: {failure}\nwhat goes wrong, as little as was found to be enough:\n{plan}\
-         the end of what happened:\n{trace}\
-         to repeat it: SIMULATION_SEED={seed} SIMULATION_FAULTS={} and the same test",
+        "the end of what happened:\n{trace}\
+         seed {seed} fails after {:.3}s: {failure}\nwhat goes wrong, as little as was found to be enough:\n{plan}\
+         to repeat it: SIMULATION_SEED={seed} SIMULATION_FAULTS={} {}",
         simulated.as_secs_f64(),
         places.join(","),
+        this_test(),
     )
+}
+
+/// The command that runs this test: cargo says in which package it is, and the harness gives its name to the thread.
+fn this_test() -> String {
+    let package = env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| format!(" -p {name}"));
+    match thread::current().name().filter(|name| *name != "main") {
+        Some(name) => format!("cargo test{package} -- --exact {name}"),
+        None => format!("cargo test{package}"),
+    }
 }
 
 /// Says how far it is: every second in one line of a terminal, and once a minute in a log.

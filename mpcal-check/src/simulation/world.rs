@@ -2,24 +2,27 @@
 
 use std::fmt::Display;
 use std::future::Future;
-use std::pin::Pin;
+use std::pin::{pin, Pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
 use fastrand::Rng;
 use mpcal_runtime::host::within;
+use mpcal_runtime::Inspection;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, Instant};
 
 use super::ambush::Ambushes;
-use super::disk::Files;
+use super::datagrams::Sockets;
+use super::disk::{self, Files};
+use super::faults::Troubles;
 use super::host::Life;
 use super::network::Network;
 use super::trace::Trace;
-use super::Failure;
+use super::{caught, panicked, Failure, Observe};
 
 /// A node, by its place among all; the scene is the last one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,7 +35,14 @@ pub(super) type Start = Box<dyn FnMut() -> Running + Send>;
 type Running = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
 /// Something that holds all the time; otherwise it says what is wrong.
-pub(super) type Invariant = Box<dyn FnMut() -> Result<(), String> + Send>;
+type Invariant = Box<dyn FnMut() -> Result<(), String> + Send>;
+
+/// What judges a run while it lasts.
+#[derive(Default)]
+pub(super) struct Checks {
+    pub(super) invariants: Vec<(String, Invariant)>,
+    pub(super) observers: Vec<Box<dyn Observe>>,
+}
 
 /// How long it takes until a process that has failed because of its disk is started again.
 const RESTART: Duration = Duration::from_secs(1);
@@ -43,11 +53,15 @@ pub struct World(Arc<Shared>);
 
 struct Shared {
     start: Instant,
+    /// Whether everything is well, for good.
+    is_calm: AtomicBool,
+    calmed: Notify,
     chance: Mutex<Chance>,
     nodes: Vec<Node>,
     network: Network,
+    sockets: Sockets,
     ambushes: Mutex<Ambushes>,
-    invariants: Mutex<Vec<(String, Invariant)>>,
+    checks: Mutex<Checks>,
     trace: Mutex<Trace>,
     failure: Mutex<Option<Failure>>,
     failed: Notify,
@@ -69,46 +83,58 @@ pub(super) struct Node {
     /// How much faster than the world's its clock is, in parts per million.
     drift: i64,
     state: Mutex<NodeState>,
-    /// Whether something is or was wrong with its disk that may end its process.
-    has_disk_trouble: AtomicBool,
 }
 
 #[derive(Default)]
 struct NodeState {
     life: Option<(Arc<Life>, AbortHandle)>,
-    /// How much its clock is ahead.
-    ahead: Duration,
-    /// How much longer its disk takes.
-    disk_delay: Duration,
+    troubles: Troubles,
 }
 
 impl Node {
     pub(super) fn new(name: String, start: Start, drift: i64) -> Self {
-        Self {
-            name,
-            start: Mutex::new(start),
-            disk: Arc::default(),
-            drift,
-            state: Mutex::default(),
-            has_disk_trouble: AtomicBool::new(false),
-        }
+        Self { name, start: Mutex::new(start), disk: Arc::default(), drift, state: Mutex::default() }
     }
 }
 
 impl World {
-    pub(super) fn new(mut seeds: Rng, nodes: Vec<Node>, invariants: Vec<(String, Invariant)>, trace: Trace) -> Self {
+    pub(super) fn new(mut seeds: Rng, nodes: Vec<Node>, checks: Checks, trace: Trace) -> Self {
         let chance = Chance { tasks: seeds.fork(), network: seeds.fork(), disks: seeds.fork(), nodes: seeds.fork() };
         Self(Arc::new(Shared {
             start: Instant::now(),
+            is_calm: AtomicBool::new(false),
+            calmed: Notify::new(),
             chance: Mutex::new(chance),
             nodes,
             network: Network::default(),
+            sockets: Sockets::default(),
             ambushes: Mutex::new(Ambushes::new(seeds.fork())),
-            invariants: Mutex::new(invariants),
+            checks: Mutex::new(checks),
             trace: Mutex::new(trace),
             failure: Mutex::default(),
             failed: Notify::new(),
         }))
+    }
+
+    /// Waits until everything is well: the last fault has ended, and every node lives.
+    pub async fn calm(&self) {
+        let mut calmed = pin!(self.0.calmed.notified());
+        // From here on no call is missed.
+        calmed.as_mut().enable();
+        if !self.0.is_calm.load(Ordering::Relaxed) {
+            calmed.await;
+        }
+    }
+
+    /// Ends the phase in which things go wrong, as soon as the nodes that their disks have killed are back.
+    pub(super) async fn calm_down(&self) {
+        self.nodes().for_each(|node| self.disk(node).fail_next_flush(false));
+        while self.nodes().any(|node| self.troubles(node).deaths > 0) {
+            sleep(RESTART).await;
+        }
+        self.tell("everything is well");
+        self.0.is_calm.store(true, Ordering::Relaxed);
+        self.0.calmed.notify_waiters();
     }
 
     /// How much time has passed.
@@ -119,7 +145,8 @@ impl World {
 
     /// Adds something to the trace.
     pub fn tell(&self, what: impl Display) {
-        self.note(|| what.to_string());
+        let at = self.elapsed();
+        self.0.trace.lock().add(at, what.to_string());
     }
 
     /// Waits for a time that the seed decides.
@@ -145,6 +172,10 @@ impl World {
         &self.0.network
     }
 
+    pub(super) fn sockets(&self) -> &Sockets {
+        &self.0.sockets
+    }
+
     pub(super) fn ambushes(&self) -> MutexGuard<'_, Ambushes> {
         self.0.ambushes.lock()
     }
@@ -157,13 +188,17 @@ impl World {
         self.0.nodes.get(node.0).map_or("the scene", |node| &node.name)
     }
 
-    pub(super) fn find(&self, name: &str) -> Option<NodeId> {
-        self.0.nodes.iter().position(|node| node.name == name).map(NodeId)
+    pub(super) fn scene(&self) -> NodeId {
+        NodeId(self.0.nodes.len())
     }
 
-    pub(super) fn note(&self, what: impl FnOnce() -> String) {
-        let at = self.elapsed();
-        self.0.trace.lock().add(at, what());
+    pub(super) fn disk(&self, node: NodeId) -> &Files {
+        &self.0.nodes[node.0].disk
+    }
+
+    /// What is wrong with a node; nothing is with the scene.
+    pub(super) fn troubles(&self, node: NodeId) -> Troubles {
+        self.0.nodes.get(node.0).map_or_else(Troubles::default, |node| node.state.lock().troubles)
     }
 
     pub(super) fn goes_first(&self) -> bool {
@@ -177,8 +212,16 @@ impl World {
         Duration::from_micros(100 + network.u64(..most))
     }
 
+    /// How often a datagram of a node arrives, if there is a way.
+    pub(super) fn copies(&self, node: NodeId) -> u8 {
+        match self.troubles(node).flaky_links {
+            0 => 1,
+            _ => [0, 1, 1, 2][self.0.chance.lock().network.usize(..4)],
+        }
+    }
+
     pub(super) fn disk_latency(&self, node: NodeId) -> Duration {
-        let delay = self.0.nodes.get(node.0).map_or(Duration::ZERO, |node| node.state.lock().disk_delay);
+        let delay = self.troubles(node).disk_delay;
         let disks = &mut self.0.chance.lock().disks;
         let most = if disks.u8(..20) == 0 { 30_000 } else { 1_000 };
         delay + Duration::from_micros(50 + disks.u64(..most))
@@ -194,23 +237,49 @@ impl World {
 
     /// How much faster the clock of a node is, and how much it is ahead.
     pub(super) fn clock_of(&self, node: NodeId) -> (i64, Duration) {
-        let node = self.0.nodes.get(node.0);
-        node.map_or((0, Duration::ZERO), |node| (node.drift, node.state.lock().ahead))
+        (self.0.nodes.get(node.0).map_or(0, |node| node.drift), self.troubles(node).ahead)
     }
 
-    /// Holds the invariants against what is.
+    /// Evaluates the invariants.
     pub(super) fn look(&self) {
-        for (name, holds) in &mut *self.0.invariants.lock() {
-            if let Err(message) = holds() {
+        for (name, holds) in &mut self.0.checks.lock().invariants {
+            if let Err(message) = caught(holds).flatten() {
                 self.fail(Failure::Invariant(name.clone(), message));
             }
         }
     }
 
-    pub(super) fn fail(&self, failure: Failure) {
+    /// Shows an archetype to each observer.
+    pub(super) fn observe(
+        &self,
+        inspect: &dyn Fn() -> Inspection,
+        show: impl Fn(&mut dyn Observe, &Inspection) -> Result<(), Failure>,
+    ) {
+        let observers = &mut self.0.checks.lock().observers;
+        if observers.is_empty() || self.0.failure.lock().is_some() {
+            return;
+        }
+        let archetype = inspect();
+        let seen = caught(|| observers.iter_mut().try_for_each(|observer| show(&mut **observer, &archetype)));
+        if let Err(failure) =
+            seen.map_err(|panic| Failure::Unchecked(format!("an observer has failed: {panic}"))).flatten()
+        {
+            self.fail(failure);
+        }
+    }
+
+    /// What a run has come to, whose scene has ended. Something may have failed during its last turn.
+    pub(super) fn verdict<T>(&self, scene: Result<T, String>) -> Result<T, Failure> {
+        self.look();
+        self.0.failure.lock().clone().map_or(Ok(()), Err)?;
+        let result = scene.map_err(Failure::Scene)?;
+        self.0.checks.lock().observers.iter().try_for_each(|observer| observer.end()).map(|()| result)
+    }
+
+    fn fail(&self, failure: Failure) {
         let known = &mut *self.0.failure.lock();
         if known.is_none() {
-            self.note(|| failure.to_string());
+            self.tell(failure.to_string().lines().next().unwrap_or_default());
             *known = Some(failure);
             self.0.failed.notify_one();
         }
@@ -229,113 +298,68 @@ impl World {
     /// The end of the world: what happened.
     pub(super) fn end(&self) -> Trace {
         self.0.network.close();
-        for node in &self.0.nodes {
-            if let Some((life, task)) = node.state.lock().life.take() {
-                life.end();
-                task.abort();
-            }
-        }
-        self.0.invariants.lock().clear();
+        self.0.sockets.close();
+        self.nodes().for_each(|node| self.kill(node));
+        *self.0.checks.lock() = Checks::default();
         std::mem::take(&mut *self.0.trace.lock())
     }
 
-    /// Starts a node, unless it lives.
+    /// Changes what is wrong with a node, which dies, stops, starts or goes on accordingly.
+    pub(super) fn trouble(&self, node: NodeId, change: impl FnOnce(&mut Troubles)) {
+        let it = &self.0.nodes[node.0];
+        let before = self.troubles(node);
+        change(&mut it.state.lock().troubles);
+        let now = self.troubles(node);
+        it.disk.set_full(now.full_disks > 0);
+        match (before.deaths, now.deaths) {
+            (0, 1..) => self.kill(node),
+            (1.., 0) => self.start_node(node),
+            _ => {}
+        }
+        match &it.state.lock().life {
+            Some((life, _)) if now.pauses > 0 => life.pause(),
+            Some((life, _)) => life.go_on(),
+            None => {}
+        }
+    }
+
+    /// Starts a node that is dead.
     pub(super) fn start_node(&self, node: NodeId) {
         let it = &self.0.nodes[node.0];
-        if it.state.lock().life.is_some() {
-            return;
-        }
-        it.has_disk_trouble.store(it.disk.is_full(), Ordering::Relaxed);
-        self.note(|| format!("{} starts", it.name));
+        self.tell(format_args!("{} starts", it.name));
         let life = Life::new(self.clone(), node, it.disk.clone());
         let task = tokio::spawn(within(life.clone(), (it.start.lock())()));
         it.state.lock().life = Some((life.clone(), task.abort_handle()));
         let world = self.clone();
         tokio::spawn(async move {
-            let result = match task.await {
-                Ok(result) => result,
-                Err(error) if error.is_panic() => Err(panicked(error.into_panic().as_ref())),
-                Err(_) => return,
-            };
-            if life.is_over() {
-                return;
-            }
-            match result {
-                Ok(()) => world.note(|| format!("{} has ended", world.name(node))),
-                Err(error) => world.process_failed(node, error).await,
+            let name = world.name(node).to_owned();
+            match task.await {
+                Err(error) if error.is_panic() => world.fail(Failure::Node(name, panicked(&*error.into_panic()))),
+                Err(_) => {}
+                Ok(Ok(())) => world.tell(format_args!("{name} has ended")),
+                Ok(Err(error)) if !disk::is_quoted_in(&error) => world.fail(Failure::Node(name, error)),
+                Ok(Err(_)) if life.is_over() => {}
+                Ok(Err(error)) => {
+                    world.tell(format_args!("{name} fails: {error}"));
+                    world.trouble(node, |troubles| troubles.deaths += 1);
+                    sleep(RESTART).await;
+                    world.trouble(node, |troubles| troubles.deaths -= 1);
+                }
             }
         });
     }
 
-    /// A process has failed: with its disk, or for no reason that we have given it.
-    async fn process_failed(&self, node: NodeId, error: String) {
-        let it = &self.0.nodes[node.0];
-        if !it.has_disk_trouble.load(Ordering::Relaxed) {
-            return self.fail(Failure::Node(it.name.clone(), error));
-        }
-        self.note(|| format!("{} fails: {error}", it.name));
-        self.kill(node);
-        sleep(RESTART).await;
-        self.start_node(node);
-    }
-
-    /// Ends the life of a node.
-    fn end_node(&self, node: NodeId) {
+    /// Ends the life of a node. Its disk keeps what was written.
+    fn kill(&self, node: NodeId) {
         if let Some((life, task)) = self.0.nodes[node.0].state.lock().life.take() {
             life.end();
             task.abort();
         }
+        self.disk(node).unlock();
     }
 
-    /// Kills a process.
-    pub(super) fn kill(&self, node: NodeId) {
-        self.end_node(node);
-        self.0.nodes[node.0].disk.unlock();
-    }
-
-    /// Takes the power from a node.
+    /// Takes the power from the disk of a node that is dead.
     pub(super) fn lose_power(&self, node: NodeId) {
-        self.end_node(node);
-        self.0.nodes[node.0].disk.lose_power(&mut self.0.chance.lock().disks);
+        self.disk(node).lose_power(&mut self.0.chance.lock().disks);
     }
-
-    pub(super) fn pause(&self, node: NodeId) {
-        if let Some((life, _)) = &self.0.nodes[node.0].state.lock().life {
-            life.pause();
-        }
-    }
-
-    pub(super) fn go_on(&self, node: NodeId) {
-        if let Some((life, _)) = &self.0.nodes[node.0].state.lock().life {
-            life.go_on();
-        }
-    }
-
-    pub(super) fn set_full(&self, node: NodeId, is_full: bool) {
-        let it = &self.0.nodes[node.0];
-        it.disk.set_full(is_full);
-        it.has_disk_trouble.store(true, Ordering::Relaxed);
-    }
-
-    pub(super) fn fail_next_flush(&self, node: NodeId) {
-        let it = &self.0.nodes[node.0];
-        if it.state.lock().life.is_some() {
-            it.disk.fail_next_flush();
-            it.has_disk_trouble.store(true, Ordering::Relaxed);
-        }
-    }
-
-    pub(super) fn slow_disk(&self, node: NodeId, by: Duration) {
-        self.0.nodes[node.0].state.lock().disk_delay = by;
-    }
-
-    pub(super) fn jump(&self, node: NodeId, by: Duration) {
-        self.0.nodes[node.0].state.lock().ahead += by;
-    }
-}
-
-/// What a panic says.
-fn panicked(panic: &(dyn std::any::Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    format!("it has panicked: {}", text.unwrap_or("nobody knows why"))
 }

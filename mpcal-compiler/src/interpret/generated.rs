@@ -12,7 +12,57 @@ use super::program::{Frame, Pc, Place, Process, Program};
 use crate::normal::End;
 use crate::resolved::{Argument, Expr, ExprKind, Observation, Role, Steps, VariableId, VariableKind};
 
+/// A `ref` parameter of a process.
+#[derive(Clone, Copy, Debug)]
+pub struct Ref<'p> {
+    /// Its name in the archetype.
+    pub name: &'p str,
+    /// The variable that it stands for.
+    pub behind: Behind,
+    /// Whether there is a mapping macro between them.
+    pub is_mapped: bool,
+    /// How many `[_]` it is declared with.
+    pub index_count: usize,
+}
+
+/// The variable that a `ref` parameter stands for.
+#[derive(Clone, Copy, Debug)]
+pub enum Behind {
+    /// A global one, by its place.
+    Global(u16),
+    /// One of the process.
+    Own(Part),
+}
+
 impl Program {
+    /// The `ref` parameters of a process.
+    pub fn refs(&self, process: &Process) -> impl Iterator<Item = Ref<'_>> {
+        let instance = &self.model.processes[process.of];
+        let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
+        parameters.iter().zip(&instance.arguments).zip(&instance.mappings).filter_map(|((id, argument), mapping)| {
+            let parameter = self.model.variable(*id);
+            let VariableKind::Ref(index_count) = parameter.kind else { return None };
+            let passed = match argument {
+                Argument::Ref(passed, ..) => *passed,
+                Argument::Value(_) => *id,
+            };
+            let behind = match self.place(passed) {
+                Place::Global(at) => Behind::Global(at),
+                Place::Own | Place::Observed(_) => Behind::Own(Part::Variable(passed)),
+            };
+            Some(Ref { name: &parameter.name, behind, is_mapped: mapping.is_some(), index_count })
+        })
+    }
+
+    /// What the model calls a part of a process.
+    #[must_use]
+    pub fn part_name(&self, part: Part) -> &str {
+        match part {
+            Part::Control => "pc",
+            Part::Variable(id) => &self.model.variable(id).name,
+        }
+    }
+
     /// The variables of processes that generated code keeps in cells, in the order that it has them: those that stand for an
     /// expression given for a `ref`. Each comes with the place of its process.
     #[must_use]

@@ -282,7 +282,10 @@ impl Emitter<'_> {
             quote!(#variant #spelling { #(#own),* })
         });
         let calls = (!scope.instances.is_empty()).then(|| quote!(; calls { #(#frames),* }));
-        quote!(rt::archetype!(#name #spelling #held { #(#labels),* } #(, #local is local)* #strong #unfair #calls);)
+        let refs = self.model.archetypes[n].parameters.iter().filter(|p| self.is_ref(**p));
+        let refs: Vec<_> = refs.map(|p| self.resource_name(*p)).collect();
+        let refs = (!refs.is_empty()).then(|| quote!(; refs #(#refs),*));
+        quote!(rt::archetype!(#name #spelling #held { #(#labels),* } #(, #local is local)* #refs #strong #unfair #calls);)
     }
 
     /// Variables, with how the model spells them.

@@ -110,4 +110,8 @@ impl<T: MappingMacro> MappingMacro for Witnessed<T> {
     fn is_variable(&self) -> bool {
         self.resource.lock().is_variable()
     }
+
+    fn value(&self) -> Option<Value> {
+        self.resource.lock().value()
+    }
 }

@@ -4,7 +4,7 @@ use crate::error::Step;
 use crate::mapping::{MappingMacro, PlainVariable};
 use crate::resource::Shared;
 use crate::section::Section;
-use crate::value::{Data, Function};
+use crate::value::{Data, Function, Value};
 
 /// The entries of a function in a variable, each read and written alone.
 pub struct Indexed<K: Data, V: Data>(Shared<Function<K, V>>);
@@ -28,6 +28,10 @@ impl<K: Data, V: Data> MappingMacro for Indexed<K, V> {
     fn write(&mut self, section: &mut Section, index: &K, value: V) -> Step<()> {
         *self.0.get_mut(section).at_mut(index)? = value;
         Ok(())
+    }
+
+    fn value(&self) -> Option<Value> {
+        self.0.value()
     }
 }
 

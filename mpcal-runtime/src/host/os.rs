@@ -11,13 +11,13 @@ use std::thread;
 use std::time::SystemTime;
 
 use futures_executor::block_on;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::Instant;
 
 use self::blocking::Permit;
 use self::files::FileSystem;
 use super::network::over_tcp;
-use super::{Boxed, Disk, Host, Listener, Stream};
+use super::{Boxed, DatagramSocket, Disk, Host, Listener, Stream};
 
 /// The host of tasks that run within no other.
 pub(super) struct Os;
@@ -63,5 +63,9 @@ impl Host for Os {
 
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Stream>> {
         Box::pin(async move { over_tcp(TcpStream::connect(to).await?) })
+    }
+
+    fn bind(&self, at: SocketAddr) -> Boxed<io::Result<DatagramSocket>> {
+        Box::pin(async move { Ok(UdpSocket::bind(at).await?.into()) })
     }
 }

@@ -17,7 +17,7 @@ use crate::cell::{Cell, Core};
 use crate::error::Step;
 use crate::mapping::{Class, MappingMacro, PlainVariable};
 use crate::section::Section;
-use crate::value::{Data, Seq};
+use crate::value::{Data, Seq, Value};
 use crate::wal::{in_pieces, Content, Entry, Stored, Tell, Wal};
 
 /// A durable variable. Of a function, a set or a sequence it writes what has changed: entries, elements, what was added
@@ -202,6 +202,10 @@ macro_rules! resource {
 
             fn is_variable(&self) -> bool {
                 true
+            }
+
+            fn value(&self) -> Option<Value> {
+                Some(self.load().to_value())
             }
         }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crate::error::Step;
 use crate::mapping::{Class, MappingMacro, PlainVariable};
 use crate::section::Section;
-use crate::value::{Data, EvalError};
+use crate::value::{Data, EvalError, Value};
 
 /// A resource for each index: archetypes that use different indices do not disturb each other.
 ///
@@ -51,6 +51,11 @@ impl<K: Data, R: MappingMacro<Index = ()>> MappingMacro for Family<K, R> {
 
     fn class(&self) -> Class {
         self.0.values().next().map_or(Class::Volatile, R::class)
+    }
+
+    fn value(&self) -> Option<Value> {
+        let entries = self.0.iter().map(|(index, member)| Some((index.to_value(), member.value()?)));
+        entries.collect::<Option<_>>().map(Value::function)
     }
 }
 

@@ -14,7 +14,7 @@ use crate::cell::{Cell, Core};
 use crate::error::Step;
 use crate::mapping::{MappingMacro, PlainVariable};
 use crate::section::Section;
-use crate::value::Data;
+use crate::value::{Data, Value};
 use crate::watched::{Awaits, Watched};
 
 /// A variable in memory. Clones are the same variable.
@@ -198,6 +198,10 @@ impl<T: Data> MappingMacro for Shared<T> {
 
     fn is_variable(&self) -> bool {
         true
+    }
+
+    fn value(&self) -> Option<Value> {
+        Some(self.load().to_value())
     }
 }
 

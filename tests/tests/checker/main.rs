@@ -2,14 +2,17 @@
 
 mod checked;
 mod compiled;
+#[path = "../../../mpcal-build/src/cli/init/simulated.rs.txt"]
 mod counter;
 mod dumped;
 mod explained;
 mod explored;
 mod extended;
+mod faults;
 mod kit;
 mod linearizable;
 mod liveness;
+mod observed;
 mod raftkv;
 mod reduced;
 mod resumed;

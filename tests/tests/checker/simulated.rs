@@ -42,11 +42,6 @@ async fn send(world: &World) -> Result<(), Error> {
     Ok(())
 }
 
-/// Everything that can happen to a process without its end.
-fn survivable() -> Faults {
-    Faults { power_losses: 0.0, kills: 0.0, full_disks: 0.0, failed_flushes: 0.0, ..Faults::default() }
-}
-
 /// A receiver that forgets what it was told when it ends.
 async fn receiver(told: Arc<Mutex<Vec<i64>>>) -> Result<(), Error> {
     let listener = Listener::bind(address()).await.expect("the address is free");
@@ -69,7 +64,7 @@ fn told(mut simulation: Simulation) -> Run<Vec<i64>> {
     let told = Arc::new(Mutex::new(Vec::new()));
     let there = told.clone();
     simulation.node("receiver", move || receiver(there.clone()));
-    simulation.faults(survivable());
+    simulation.faults(Faults::of_the_living());
     let all = told.clone();
     simulation.invariant("messages come once and in order", move || {
         let told = all.lock();
@@ -205,9 +200,8 @@ fn what_was_acknowledged_survives_whatever_the_seed() {
 
 /// A receiver that keeps nothing is found out, with a plan that is as short as can be.
 #[test]
-#[should_panic(expected = "what goes wrong, as little as was found to be enough:\n")]
 fn who_forgets_is_found_out() {
-    simulation::check(40, |mut simulation| {
+    let report = crate::faults::report(|mut simulation| {
         let now = Arc::new(Mutex::new(Seq::new()));
         let there = now.clone();
         simulation.node("receiver", move || {
@@ -230,4 +224,6 @@ fn who_forgets_is_found_out() {
         simulation.patience(Duration::from_secs(240));
         simulation.run(|world| async move { kept(&world, &now).await })
     });
+    let is_crash = |fault: &str| fault.contains("loses power") || fault.contains("is killed");
+    assert!(matches!(crate::faults::plan(&report)[..], [fault] if is_crash(fault)), "{report}");
 }

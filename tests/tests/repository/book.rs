@@ -68,7 +68,8 @@ fn code_is_from_what_is_compiled() {
     let first = root().join("mpcal-build/src/cli/init");
     let compiled = mpcal_build::Config::new().compile_file(first.join("counter.tla")).expect("it compiles").rust;
     let mut rust = sources("rs");
-    rust.extend([compiled, Document::read(first.join("main.rs.txt")).text].iter().map(|text| squeezed(text)));
+    let written = ["main.rs.txt", "simulated.rs.txt"].map(|file| Document::read(first.join(file)).text);
+    rust.extend(written.iter().chain([&compiled]).map(|text| squeezed(text)));
     let (models, configurations) = (sources("tla"), sources("cfg"));
     let mut wrong = String::new();
     for document in documents() {

@@ -14,12 +14,11 @@ use foca::{Foca, Identity, Notification, PostcardCodec, Runtime, Timer};
 use rand::rngs::StdRng;
 use rand::SeedableRng;
 use serde::{Deserialize, Serialize};
-use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::{FailureDetector, Shared};
-use crate::host;
+use crate::host::{self, DatagramSocket};
 use crate::resource::secret::Secret;
 use crate::value::Data;
 
@@ -81,14 +80,19 @@ impl<K: Data> FailureDetector<K> {
     /// # Panics
     /// Outside a tokio runtime.
     #[must_use]
-    pub fn swim(socket: UdpSocket, me: &K, addresses: &BTreeMap<K, SocketAddr>, config: &SwimConfig) -> Self {
+    pub fn swim(
+        socket: impl Into<DatagramSocket>,
+        me: &K,
+        addresses: &BTreeMap<K, SocketAddr>,
+        config: &SwimConfig,
+    ) -> Self {
         let others: BTreeMap<K, SocketAddr> =
             addresses.iter().filter(|(k, _)| *k != me).map(|(k, a)| (k.clone(), *a)).collect();
         let suspected: BTreeMap<K, Shared<bool>> = addresses.keys().map(|k| (k.clone(), Shared::new(false))).collect();
         let by_address = others.iter().filter_map(|(k, address)| Some((*address, suspected.get(k)?.clone()))).collect();
         let mut tasks = JoinSet::new();
         if let Some(address) = addresses.get(me) {
-            tasks.spawn(host::task(run(socket, *address, by_address, config.clone())));
+            tasks.spawn(host::task(run(socket.into(), *address, by_address, config.clone())));
         }
         Self::new(suspected, tasks)
     }
@@ -149,7 +153,12 @@ struct Known {
     up: bool,
 }
 
-async fn run(socket: UdpSocket, address: SocketAddr, others: BTreeMap<SocketAddr, Shared<bool>>, config: SwimConfig) {
+async fn run(
+    socket: DatagramSocket,
+    address: SocketAddr,
+    others: BTreeMap<SocketAddr, Shared<bool>>,
+    config: SwimConfig,
+) {
     let Ok(seed) = crate::host::random_bytes() else { return };
     // Later runs must have larger numbers; nobody starts twice within a millisecond.
     let since = host::time_of_day().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -198,7 +207,7 @@ async fn run(socket: UdpSocket, address: SocketAddr, others: BTreeMap<SocketAddr
         tokio::select! {
             biased;
             () = host::sleep_until(next) => {}
-            received = socket.recv_from(&mut buffer) => {
+            received = socket.receive_from(&mut buffer) => {
                 let Ok((length, from)) = received else { continue };
                 let Some(data) = verified(&buffer[..length], config.secret.as_ref()) else {
                     tracing::debug!(%from, "a datagram that is not signed");
@@ -216,7 +225,7 @@ async fn run(socket: UdpSocket, address: SocketAddr, others: BTreeMap<SocketAddr
 
 async fn act(
     wishes: Wishes,
-    socket: &UdpSocket,
+    socket: &DatagramSocket,
     config: &SwimConfig,
     known: &mut BTreeMap<SocketAddr, Known>,
     timers: &mut BinaryHeap<Reverse<Due>>,

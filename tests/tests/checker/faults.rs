@@ -1,0 +1,289 @@
+//! Each fault of the simulator does what it says, and each way in which a run can fail is reported as what it is.
+
+use std::collections::BTreeMap;
+use std::future::{pending, Future};
+use std::io;
+use std::net::SocketAddr;
+use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_check::simulation::{self, Failure, Fault, Faults, Run, Simulation, World};
+use mpcal_runtime::host::{self, DatagramSocket, Listener, Stream};
+use mpcal_runtime::resource::{Durable, FailureDetector, SwimConfig};
+use mpcal_runtime::wal::{Wal, WalConfig};
+use parking_lot::Mutex;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{sleep, Instant};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn address(host: u8) -> SocketAddr {
+    SocketAddr::from(([10, 0, 0, host], 7000))
+}
+
+fn n() -> String {
+    "n".to_owned()
+}
+
+/// A world with one node, and faults that begin after a second.
+fn with<F>(faults: impl IntoIterator<Item = Fault>, node: impl FnMut() -> F + Send + 'static) -> Simulation
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
+{
+    let mut simulation = Simulation::new(1);
+    simulation.node(n(), node).faults(Faults::none());
+    faults.into_iter().for_each(|fault| _ = simulation.fault(SECOND, fault));
+    simulation
+}
+
+/// A scene in which nothing happens until a while after the last fault.
+async fn waits(world: World) -> io::Result<()> {
+    world.calm().await;
+    sleep(5 * SECOND).await;
+    Ok(())
+}
+
+/// Answers each byte with the whole seconds that its clock has shown since it started.
+async fn clock() -> io::Result<()> {
+    let (listener, start) = (Listener::bind(address(1)).await?, host::now());
+    loop {
+        let (mut stream, _) = listener.accept().await?;
+        while stream.read_u8().await.is_ok() {
+            let _ = stream.write_u8((host::now() - start).as_secs() as u8).await;
+        }
+    }
+}
+
+/// Asks the clock over a connection from before the faults, half a second into them: in which second the answer comes, and what
+/// it is unless the connection breaks.
+async fn asks(world: World) -> io::Result<(u64, Option<u8>)> {
+    sleep(SECOND / 2).await;
+    let mut stream = Stream::connect(address(1)).await?;
+    sleep(SECOND).await;
+    let answer = async { stream.write_u8(0).await.and(stream.read_u8().await) }.await;
+    Ok((world.elapsed().as_secs(), answer.ok()))
+}
+
+#[test]
+fn faults_of_processes_links_and_clocks_are_felt() {
+    let (three, five) = (3 * SECOND + SECOND / 4, 5 * SECOND + SECOND / 4);
+    for (faults, expected) in [
+        (vec![], (1, Some(1))),
+        (vec![Fault::Pause(n(), three)], (4, Some(4))),
+        (vec![Fault::Pause(n(), three), Fault::Pause(n(), five)], (6, Some(6))),
+        (vec![Fault::Partition(vec![n()], three)], (4, Some(4))),
+        (vec![Fault::Split(vec![n()], three)], (1, Some(1))),
+        (vec![Fault::Deaf(n(), three)], (4, Some(4))),
+        (vec![Fault::Slow(n(), 2 * SECOND, three)], (3, Some(1))),
+        (vec![Fault::Slow(n(), 2 * SECOND, three), Fault::Slow(n(), SECOND, SECOND / 4)], (3, Some(1))),
+        (vec![Fault::ClockJump(n(), 60 * SECOND)], (1, Some(61))),
+        (vec![Fault::Cut(n())], (1, None)),
+        (vec![Fault::Kill(n(), three)], (1, None)),
+        // Nobody says that the connection is gone until the machine is back.
+        (vec![Fault::PowerLoss(n(), three)], (4, None)),
+    ] {
+        assert_eq!(with(faults.clone(), clock).run(asks).outcome, Ok(expected), "{faults:?}");
+    }
+}
+
+#[test]
+fn clocks_drift_as_far_as_they_may() {
+    let shown = |seed| {
+        let mut simulation = Simulation::new(seed);
+        simulation.node(n(), clock).faults(Faults { drift: 100_000, ..Faults::none() }).patience(200 * SECOND);
+        let run = simulation.run(|_| async {
+            sleep(100 * SECOND).await;
+            let mut stream = Stream::connect(address(1)).await?;
+            stream.write_u8(0).await.and(stream.read_u8().await)
+        });
+        run.outcome.expect("the clock answers")
+    };
+    let all: Vec<_> = (1..=30).map(shown).collect();
+    let (least, most) = (all.iter().min(), all.iter().max());
+    assert!(matches!((least, most), (Some(90..95), Some(106..=110))), "{all:?}");
+}
+
+/// Makes a log half a second into the faults, and notes when it has one, or why not.
+async fn logs(start: Arc<Mutex<Option<Instant>>>, seen: Arc<Mutex<Vec<String>>>) -> io::Result<()> {
+    let start = *start.lock().get_or_insert_with(Instant::now);
+    tokio::time::sleep_until(start + SECOND + SECOND / 2).await;
+    let written = async {
+        let wal = Wal::open("log", &WalConfig::default())?;
+        let _variable = Durable::new(&wal, "variable", 0_i64)?;
+        wal.close().await.map_err(io::Error::other)
+    };
+    let written = written.await;
+    let what = written.as_ref().map_or_else(|error| format!("{:?}", error.kind()), |()| "done".to_owned());
+    seen.lock().push(format!("{what} at {}", start.elapsed().as_secs()));
+    written
+}
+
+#[test]
+fn faults_of_disks_are_felt_and_the_process_is_started_again() {
+    for (fault, expected) in [
+        (Fault::FullDisk(n(), 2 * SECOND), &["StorageFull at 1", "StorageFull at 2", "done at 3"][..]),
+        (Fault::FailedFlush(n()), &["Other at 1", "done at 2"]),
+        (Fault::SlowDisk(n(), 3 * SECOND, SECOND), &["done at 4"]),
+    ] {
+        let (start, seen) = (Arc::default(), Arc::<Mutex<Vec<String>>>::default());
+        let there = seen.clone();
+        let run = with([fault.clone()], move || logs(Arc::clone(&start), there.clone())).run(waits);
+        assert_eq!(run.outcome, Ok(()), "{fault}");
+        assert_eq!(*seen.lock(), expected, "{fault}");
+    }
+}
+
+#[test]
+fn trouble_with_the_disk_excuses_no_other_error() {
+    let node = || async {
+        sleep(2 * SECOND).await;
+        Err(io::Error::other("two have got number 7"))
+    };
+    let run = with([Fault::FullDisk(n(), 3 * SECOND), Fault::FailedFlush(n())], node).run(waits);
+    assert_eq!(run.outcome, Err(Failure::Node(n(), "two have got number 7".to_owned())));
+}
+
+#[test]
+fn datagrams_are_lost_duplicated_and_reordered() {
+    let sends = || async {
+        let socket = DatagramSocket::bind(address(1)).await?;
+        sleep(2 * SECOND).await;
+        for number in 0..100 {
+            socket.send_to(&[number], address(2)).await?;
+        }
+        pending().await
+    };
+    let arrivals = |faults: Vec<Fault>| {
+        let run = with(faults, sends).run(|_| async {
+            let (socket, mut buffer, mut all) = (DatagramSocket::bind(address(2)).await?, [0], Vec::new());
+            while let Ok(received) = host::timeout(5 * SECOND, socket.receive_from(&mut buffer)).await {
+                all.push(received.map(|_| buffer[0])?);
+            }
+            io::Result::Ok(all)
+        });
+        let all = run.outcome.expect("the scene ends");
+        let times = |times| (0..100).filter(|number| all.iter().filter(|n| *n == number).count() == times).count();
+        ([0, 1, 2].map(times), all.is_sorted())
+    };
+    assert_eq!(arrivals(vec![]), ([0, 100, 0], false));
+    assert_eq!(arrivals(vec![Fault::Partition(vec![n()], 3 * SECOND)]).0, [100, 0, 0]);
+    let (flaky, _) = arrivals(vec![Fault::Flaky(n(), 3 * SECOND)]);
+    assert!(matches!(flaky, [10..40, 30..70, 10..40]), "{flaky:?}");
+}
+
+/// Whatever has happened to them, members end up trusting each other, and suspecting the one that never starts.
+#[test]
+fn swim_finds_who_is_missing_whatever_the_seed() {
+    let checked = simulation::check(10, |mut simulation| {
+        let addresses: BTreeMap<i64, _> = (1..=4).map(|id| (id, address(id as u8))).collect();
+        let detectors = Arc::new(Mutex::new(BTreeMap::new()));
+        for id in 1..=3 {
+            let (addresses, detectors) = (addresses.clone(), detectors.clone());
+            simulation.node(format!("n{id}"), move || {
+                let (addresses, detectors) = (addresses.clone(), detectors.clone());
+                async move {
+                    let socket = DatagramSocket::bind(addresses[&id]).await?;
+                    detectors.lock().insert(id, FailureDetector::swim(socket, &id, &addresses, &SwimConfig::default()));
+                    pending::<io::Result<()>>().await
+                }
+            });
+        }
+        simulation.faults(Faults { flakiness: 10.0, ..Faults::default() }).run(|world| async move {
+            world.calm().await;
+            let is_right = |detector: &FailureDetector<i64>| (1..=4).all(|id| detector.is_suspected(&id) == (id == 4));
+            while !detectors.lock().values().all(is_right) {
+                sleep(SECOND).await;
+            }
+            io::Result::Ok(())
+        })
+    });
+    println!("{checked}");
+}
+
+/// What `check` says of a simulation that fails.
+pub fn report<T>(run: impl Fn(Simulation) -> Run<T>) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| simulation::check(3, run))).expect_err("a seed fails");
+    *panic.downcast().expect("it is text")
+}
+
+/// The faults that a report lists.
+pub fn plan(report: &str) -> Vec<&str> {
+    let (_, plan) = report.split_once("found to be enough:\n").expect("it has a plan");
+    plan.lines().take_while(|line| line.starts_with(' ')).collect()
+}
+
+#[test]
+fn a_plan_is_shrunk_to_what_causes_the_same_failure() {
+    let report = report(|mut simulation| {
+        let lives = Arc::new(AtomicU8::new(0));
+        let (started, seen) = (lives.clone(), lives.clone());
+        simulation.node(n(), move || {
+            started.fetch_add(1, Ordering::Relaxed);
+            pending::<io::Result<()>>()
+        });
+        simulation.invariant("two lives at most", move || match seen.load(Ordering::Relaxed) {
+            ..=2 => Ok(()),
+            _ => Err("this is the third".to_owned()),
+        });
+        simulation.faults(Faults { power_losses: 0.0, kills: 10.0, pauses: 30.0, ..Faults::default() });
+        // With fewer faults it fails in another way: the scene never ends.
+        simulation.partition(Duration::ZERO, ["n"], SECOND).run(|_| pending::<io::Result<()>>())
+    });
+    let (kills, others): (Vec<_>, Vec<_>) = plan(&report).into_iter().partition(|fault| fault.contains("is killed"));
+    assert_eq!((kills.len(), others), (2, vec!["    0.000s  n cut off from the others for 1.0s"]), "{report}");
+    assert!(report.contains("invariant two lives at most is violated: this is the third"), "{report}");
+    let command = "cargo test -p mpcal-tests -- --exact faults::a_plan_is_shrunk_to_what_causes_the_same_failure";
+    // With one thread the harness does not tell a test its name.
+    assert!(report.ends_with(command) || std::thread::current().name() == Some("main"), "{report}");
+}
+
+#[test]
+fn a_scene_that_does_not_end_once_everything_is_well_fails() {
+    let run = with([Fault::Deaf(n(), 9 * SECOND)], clock).patience(5 * SECOND).run(|_| pending::<io::Result<()>>());
+    assert_eq!((run.outcome, run.simulated.as_secs()), (Err(Failure::NoProgress(5 * SECOND)), 15));
+}
+
+#[test]
+fn every_node_lives_when_everything_is_well() {
+    let run = with([Fault::Kill(n(), SECOND), Fault::PowerLoss(n(), 3 * SECOND)], clock).run(|world| async move {
+        world.calm().await;
+        Stream::connect(address(1)).await.map(|_| world.elapsed().as_secs())
+    });
+    assert_eq!(run.outcome, Ok(4));
+}
+
+#[test]
+fn faults_after_the_end_are_not_counted() {
+    let run = with([Fault::Cut(n())], clock).run(|_| async { io::Result::Ok(()) });
+    assert_eq!(run.plan.0, []);
+}
+
+#[test]
+fn a_panic_is_reported_with_its_seed() {
+    let in_scene = report(|mut simulation| simulation.run(|_| async { panic!("too late") as io::Result<()> }));
+    assert!(in_scene.contains("seed 1 fails after 0.000s: the scene has failed: it has panicked: too late"));
+    let in_invariant = report(|mut simulation| simulation.invariant("sound", || panic!("no")).run(waits));
+    assert!(in_invariant.contains("invariant sound is violated: it has panicked: no"), "{in_invariant}");
+}
+
+/// The two runs differ in one byte of a message, and in nothing else.
+#[test]
+fn what_the_seed_does_not_decide_is_found() {
+    let runs = AtomicU8::new(0);
+    let report = report(|mut simulation| {
+        let byte = runs.fetch_add(1, Ordering::Relaxed);
+        simulation.node(n(), clock).faults(Faults::none()).run(|_| async move {
+            let mut stream = Stream::connect(address(1)).await?;
+            stream.write_u8(byte).await.and(stream.read_u8().await)
+        })
+    });
+    assert!(report.contains("seed 1 does not decide everything") && report.contains("1 bytes from the scene to n"));
+}
+
+#[test]
+#[should_panic(expected = "a fault is planned for `m`, but the nodes are [\"n\"]")]
+fn a_fault_for_nobody_is_refused() {
+    with([], clock).partition(SECOND, ["m"], SECOND).run(waits);
+}

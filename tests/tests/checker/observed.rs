@@ -1,0 +1,165 @@
+//! The invariants of a model, evaluated on simulated nodes after each step: `fixtures/observed/relay.tla`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_check::simulation::{Failure, Fault, Faults, Simulation};
+use mpcal_check::{Interpreted, Search, Verdict};
+use mpcal_runtime::resource::{Family, Shared};
+use mpcal_runtime::{Error, MappingMacro, Node, PlainVariable, Section, Step};
+use mpcal_tests::fixtures;
+
+use self::model::{Worker, WorkerParameters};
+
+mod model {
+    mpcal_runtime::include_model!("relay");
+}
+
+impl model::Bell for Shared<i64> {}
+
+/// A variable that does not show its value.
+struct Opaque(Shared<i64>);
+
+impl MappingMacro for Opaque {
+    type Index = ();
+    type Read = i64;
+    type Write = i64;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> Step<i64> {
+        self.0.read(section, &())
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), value: i64) -> Step<()> {
+        self.0.write(section, &(), value)
+    }
+}
+
+impl PlainVariable for Opaque {}
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The model, with some questions.
+fn asking(questions: &str) -> Interpreted {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let config = directory.path().join("relay.cfg");
+    std::fs::write(&config, format!("CONSTANT Workers = {{1, 2}}\n{questions}\n")).expect("it can be written");
+    let compilation = mpcal_build::Config::new().configuration(config).compilation(&fixtures("observed/relay.tla"));
+    Interpreted::new(&compilation.expect("it can be read")).expect("it can be explored")
+}
+
+/// What the parameters of a worker are bound to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Binding {
+    /// Each node has the entries of `started` that its workers use.
+    Own,
+    /// Each node has a copy of all entries.
+    Copies,
+    /// `finished` does not show its value.
+    Opaque,
+}
+
+/// A node with some workers.
+async fn workers(ids: &[i64], binding: Binding) -> Result<(), Error> {
+    let entries = if binding == Binding::Copies { &[1, 2] } else { ids };
+    let all: Family<_, _> = entries.iter().map(|id| (*id, Shared::new(0))).collect();
+    let (constants, mut node) = (Arc::new(model::Constants::checked()), Node::new());
+    for id in ids.iter().copied() {
+        let (begun, finished, bell) = (all.clone(), Shared::new(0), Shared::new(0));
+        node.spawn(match binding {
+            Binding::Opaque => {
+                Worker::new(id, &constants, WorkerParameters { begun, finished: Opaque(finished), bell })
+            }
+            Binding::Own | Binding::Copies => Worker::new(id, &constants, WorkerParameters { begun, finished, bell }),
+        }?);
+    }
+    node.join().await.map(drop)
+}
+
+/// Runs nodes with some workers each. The first node is killed once it is done, and begins again.
+fn run(model: &Interpreted, nodes: &[&'static [i64]], binding: Binding) -> Result<(), Failure> {
+    let mut simulation = Simulation::new(1);
+    for (n, ids) in (1..).zip(nodes.iter().copied()) {
+        simulation.node(format!("n{n}"), move || workers(ids, binding));
+    }
+    simulation.faults(Faults::none()).fault(SECOND, Fault::Kill("n1".to_owned(), SECOND));
+    let run = simulation.invariants_of(model).run(|world| async move {
+        world.calm().await;
+        tokio::time::sleep(SECOND).await;
+        Ok::<_, String>(())
+    });
+    run.outcome
+}
+
+#[test]
+fn nodes_violate_what_the_model_violates() {
+    for (question, violated) in [
+        ("INVARIANT InStep PROPERTY Grows", None),
+        ("INVARIANTS InStep NeverHalfway", Some("NeverHalfway")),
+        ("INVARIANT NeverAllDone", Some("NeverAllDone")),
+        ("PROPERTY NeverThird", Some("NeverThird")),
+    ] {
+        let model = asking(question);
+        let explored = model.check(&Search::default(), &|_| {}).expect("it has initial states");
+        assert_eq!(matches!(explored.verdict, Verdict::Holds), violated.is_none(), "{question}");
+        match run(&model, &[&[1], &[2]], Binding::Own) {
+            Err(Failure::Invariant(name, _)) => assert_eq!(Some(&*name), violated, "{question}"),
+            outcome => assert_eq!((outcome, violated), (Ok(()), None), "{question}"),
+        }
+    }
+}
+
+#[test]
+fn a_violation_shows_the_step_and_the_values() {
+    let failure = run(&asking("INVARIANT NeverHalfway"), &[&[1]], Binding::Own).expect_err("it is violated");
+    let expected = "invariant NeverHalfway is violated: Worker(1) takes start, and then
+    finished of Worker(1) = 1
+    round of Worker(1) = 2";
+    assert_eq!(failure.to_string(), expected);
+}
+
+/// After the crash, the first step of one worker shows that the entry of the other is 0 again.
+#[test]
+fn the_processes_of_a_node_come_back_together() {
+    assert_eq!(run(&asking("INVARIANT InStep PROPERTY Grows"), &[&[1, 2]], Binding::Own), Ok(()));
+}
+
+#[test]
+fn what_cannot_be_judged_does_not_pass() {
+    let apart: &[&[i64]] = &[&[1], &[2]];
+    for (question, nodes, binding, said) in [
+        ("Quiet", apart, Binding::Own, "Quiet looks at rung, which is behind a mapping macro"),
+        ("InStep", apart, Binding::Opaque, "which is bound, as `finished`, to a resource without"),
+        ("InStep", apart, Binding::Copies, "both have: bind each entry on one node only"),
+        ("InStep", &[&[1]], Binding::Own, "of Worker(2), which no node has"),
+        ("InStep", &[&[3]], Binding::Own, "the model has no process Worker(3)"),
+        ("InStep", &[&[]], Binding::Own, "no process of Relay has taken a step"),
+        ("Divides", apart, Binding::Own, "Divides cannot be evaluated"),
+    ] {
+        let outcome = run(&asking(&format!("INVARIANT {question}")), nodes, binding);
+        assert!(matches!(&outcome, Err(Failure::Unchecked(why)) if why.contains(said)), "{said}: {outcome:?}");
+    }
+}
+
+#[test]
+#[should_panic(expected = "the configuration names no invariant")]
+fn a_configuration_without_invariants_is_refused() {
+    Simulation::new(1).invariants_of(&asking(""));
+}
+
+#[test]
+fn an_invariant_in_rust_is_evaluated_after_each_step() {
+    let finished = Shared::new(0);
+    let (there, mut simulation) = (finished.clone(), Simulation::new(1));
+    simulation.node("n1", move || {
+        let (begun, bell) = (Family::from_iter([(1, Shared::new(0))]), Shared::new(0));
+        let parameters = WorkerParameters { begun, finished: there.clone(), bell };
+        async move {
+            let mut node = Node::new();
+            node.spawn(Worker::new(1, &Arc::new(model::Constants::checked()), parameters)?);
+            node.join().await.map(drop)
+        }
+    });
+    simulation.invariant("never two", move || if finished.load() == 2 { Err("it is".to_owned()) } else { Ok(()) });
+    let run = simulation.faults(Faults::none()).run(|_| std::future::pending::<Result<(), String>>());
+    assert_eq!(run.outcome, Err(Failure::Invariant("never two".to_owned(), "it is".to_owned())));
+}
