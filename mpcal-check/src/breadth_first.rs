@@ -14,7 +14,7 @@ use crate::dump::Dump;
 use crate::expansion::Expansion;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
-use crate::limits::{Limits, Progress, Watch};
+use crate::limits::{Limits, Phase, Progress, Watch, TELL_AFTER};
 use crate::search::{Error, Keep, Search as Options};
 use crate::sieve::Sieve;
 use crate::system::{Action, Failure, Row, Standing, System, Worker};
@@ -103,29 +103,15 @@ struct Told {
     distinct: u64,
 }
 
-/// How often progress is told at most.
-const TELL_AFTER: Duration = Duration::from_secs(1);
-
 /// What is known is kept so often at most, and in so small a part of the time.
 const KEEP_AFTER: Duration = Duration::from_secs(1);
 const KEEP_SHARE: u32 = 20;
 
-/// Explores a system on this many threads. A deadlock is a failure without a name.
-///
-/// # Errors
-/// If an initial value cannot be evaluated.
-pub fn breadth_first<S: System>(system: &S, threads: usize, limits: Limits) -> Result<Explored, Error>
-where
-    S::Worker: Send,
-{
-    breadth_first_watched(system, &Options { threads, limits, ..Options::default() }, &|_| {})
-}
-
-/// The same; tells once a second how far it has come, and keeps what it knows if it is to.
+/// Explores a system, tells once a second how far it has come, and keeps what it knows if it is to. A deadlock is a failure without a name.
 ///
 /// # Errors
 /// If an initial value cannot be evaluated, the search cannot be resumed, or what does not fit into memory cannot be written.
-pub fn breadth_first_watched<S: System>(
+pub fn breadth_first<S: System>(
     system: &S,
     options: &Options,
     tell: &(dyn Fn(Progress) + Sync),
@@ -415,7 +401,7 @@ where
         told.after = elapsed;
         let (generated, distinct) = (self.generated.load(Ordering::Relaxed), self.distinct());
         let left = left + distinct.saturating_sub(told.distinct);
-        (self.tell)(Progress { generated, distinct, depth: told.depth, left, elapsed });
+        (self.tell)(Progress { phase: Phase::States, generated, distinct, depth: told.depth, left, elapsed });
     }
 
     fn fail(&self, at: usize, state: Key, failure: Option<Failure>) {

@@ -155,7 +155,7 @@ impl<M: Model> Checker<M> {
         self
     }
 
-    /// Tells once a second how far it has come, while it explores level by level.
+    /// Tells once a second how far it has come.
     #[must_use]
     pub fn on_progress(mut self, tell: impl Fn(Progress) + Sync + 'static) -> Self {
         self.tell = Box::new(tell);

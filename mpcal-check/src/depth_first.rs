@@ -2,12 +2,13 @@
 //! memory.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use mpcal_values::EvalError;
 
 use crate::breadth_first::{sum, Counterexample, Explored};
 use crate::key::Key;
-use crate::limits::{Limits, Watch};
+use crate::limits::{Limits, Phase, Progress, Teller, Watch};
 use crate::system::{Action, Failure, Row, Standing, System, Worker};
 
 struct Search<W> {
@@ -27,16 +28,23 @@ struct Search<W> {
 ///
 /// # Errors
 /// If an initial value cannot be evaluated.
-pub fn depth_first<S: System>(system: &S, bound: u64, limits: Limits) -> Result<Explored, EvalError> {
+pub fn depth_first<S: System>(
+    system: &S,
+    bound: u64,
+    limits: Limits,
+    tell: &dyn Fn(Progress),
+) -> Result<Explored, EvalError> {
     let (initial, worker) = (system.initial()?, system.worker()?);
     let (seen, watch) = (HashMap::new(), limits.watch());
     let mut search = Search { worker, limits, seen, generated: 0, excluded: 0, way: Vec::new(), places: Vec::new() };
+    let teller = Teller::new(tell, &watch);
     let (mut depth, mut incomplete, mut failure) = (0, false, None);
     for first in initial.chunks(system.width()) {
         search.generated += 1;
         let mut wrong = search.enter(first, 0).err();
         while wrong.is_none() && !(incomplete && search.is_over(&watch)) {
             depth = depth.max(search.places.len() as u64);
+            teller.tick(|elapsed| search.progress(elapsed));
             let Some(steps) = search.places.last_mut() else { break };
             let Some((action, row)) = steps.pop() else {
                 search.places.pop();
@@ -64,24 +72,33 @@ pub fn depth_first<S: System>(system: &S, bound: u64, limits: Limits) -> Result<
         search.places.clear();
         search.way.clear();
     }
-    let (generated, distinct) = (search.generated, search.seen.len() as u64 - search.excluded);
+    let (generated, distinct) = (search.generated, search.distinct());
     let taken = sum(std::iter::once(search.worker.taken()));
     Ok(Explored { generated, distinct, depth, failure, incomplete, taken, unkept: None })
 }
 
 impl<W: Worker> Search<W> {
+    fn distinct(&self) -> u64 {
+        self.seen.len() as u64 - self.excluded
+    }
+
+    fn progress(&self, elapsed: Duration) -> Progress {
+        let (depth, left) = (self.places.len() as u64, self.places.iter().map(|steps| steps.len() as u64).sum());
+        Progress { phase: Phase::States, generated: self.generated, distinct: self.distinct(), depth, left, elapsed }
+    }
+
     /// Whether a limit was reached.
     fn is_over(&self, watch: &Watch) -> bool {
-        self.seen.len() as u64 >= self.limits.states || watch.is_over()
+        self.distinct() >= self.limits.states || watch.is_over()
     }
 
     /// Comes to a state after this many steps. An error without a failure is a deadlock.
     fn enter(&mut self, row: &Row, after: u64) -> Result<(), Option<Failure>> {
-        self.seen.insert(self.worker.key(row), after);
+        let is_new = self.seen.insert(self.worker.key(row), after).is_none();
         let mut steps = Vec::new();
         let standing = self.worker.steps(row, &mut |action, next| steps.push((action, next.to_vec())))?;
         self.generated += steps.len() as u64;
-        self.excluded += u64::from(standing == Standing::Excluded);
+        self.excluded += u64::from(is_new && standing == Standing::Excluded);
         if steps.is_empty() && standing == Standing::Goes && self.limits.deadlock {
             return Err(None);
         }
@@ -139,7 +156,7 @@ mod tests {
     #[test]
     fn a_state_that_is_found_to_be_nearer_is_gone_on_from() {
         let steps = Steps(&[(0, 1), (0, 2), (1, 2), (2, 3)]);
-        let found = depth_first(&steps, 2, Limits::default()).unwrap();
+        let found = depth_first(&steps, 2, Limits::default(), &|_| {}).unwrap();
         assert_eq!(found.distinct, 4);
     }
 }

@@ -35,11 +35,15 @@ use crate::report::Report;
 use crate::search::{check, Error, Search};
 use crate::system::{fairness_of, Component, Failure, Fairness, Held, Row, System};
 
+const NO_START: &str = "the specification has no initial state, so nothing would be checked";
+
 /// A model, with what its configuration asks of it.
 pub struct Interpreted {
     shared: Arc<Shared>,
     exchange: Arc<Exchange>,
     properties: Vec<Property>,
+    /// Where the assumptions are that could not be evaluated.
+    skipped: Vec<String>,
     shown: Shown,
 }
 
@@ -144,11 +148,9 @@ impl Interpreted {
     fn of(compilation: &Compilation, code: Option<Code>) -> Result<Self, String> {
         let (program, sources) = (Program::of(compilation)?, compilation.sources().clone());
         let report = |fault: Fault| format!("error: {}", told(&sources, &fault));
-        if let Some(fault) = program.false_assumption().map_err(report)? {
-            return Err(report(fault));
-        }
+        let skipped = program.check_assumptions().map_err(report)?.into_iter().map(|at| place(&sources, at)).collect();
         let states = program.initial().map_err(report)?;
-        let first = states.first().map_or_else(Vec::new, |state| state.processes.clone());
+        let first = states.first().ok_or(format!("error: {NO_START}"))?.processes.clone();
         let questions = program.questions(&first).map_err(report)?;
         let mut shared = Shared {
             globals: program.globals().map(|_| Interner::default()).collect(),
@@ -206,7 +208,7 @@ impl Interpreted {
         let mut shared = Arc::new(shared);
         let initial = starts(&shared, rows).map_err(|why| format!("error: {why}"))?;
         Arc::get_mut(&mut shared).expect("no thread has it yet").initial = initial;
-        Ok(Self { shared, exchange: Arc::default(), properties, shown: Shown::default() })
+        Ok(Self { shared, exchange: Arc::default(), properties, skipped, shown: Shown::default() })
     }
 
     /// The names of what has to be true, each once.
@@ -219,6 +221,12 @@ impl Interpreted {
         let mut names: Vec<_> = asked.map(|(_, test)| &*test.name).collect();
         names.dedup();
         names
+    }
+
+    /// File and line of each assumption that could not be evaluated.
+    #[must_use]
+    pub fn skipped_assumptions(&self) -> &[String] {
+        &self.skipped
     }
 
     /// Explores it, as [`check`] does.
@@ -349,7 +357,7 @@ fn starts(shared: &Arc<Shared>, rows: Vec<Vec<u32>>) -> Result<Vec<u32>, String>
         }
     }
     if all.is_empty() && !shared.first.is_empty() {
-        return Err("the specification has no initial state, so nothing would be checked".to_owned());
+        return Err(NO_START.to_owned());
     }
     Ok(all)
 }

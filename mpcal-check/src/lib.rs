@@ -70,13 +70,13 @@ mod visited;
 mod walks;
 
 pub use crate::{
-    breadth_first::{breadth_first, breadth_first_watched, Counterexample, Explored},
+    breadth_first::{breadth_first, Counterexample, Explored},
     by_hand::{ByHand, End},
     depth_first::depth_first,
     expansion::{Expanded, Expansion},
     graph::{Edge, Graph},
     key::Key,
-    limits::{Limits, Progress},
+    limits::{Limits, Phase, Progress},
     report::{Report, State, Verdict},
     search::{check, Error, Keep, Search, Spill, Way},
     system::{Action, Component, Failure, Fairness, Held, Row, Standing, System, Worker},

@@ -1,5 +1,6 @@
 //! When to give up, and what is told until then.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -49,9 +50,51 @@ impl Watch {
     }
 }
 
+/// How often progress is told at most.
+pub(crate) const TELL_AFTER: Duration = Duration::from_secs(1);
+
+/// Tells the progress of a search in one thread, when it is time.
+pub(crate) struct Teller<'t> {
+    tell: &'t dyn Fn(Progress),
+    start: Instant,
+    told: Cell<Duration>,
+    calls: Cell<u32>,
+}
+
+impl<'t> Teller<'t> {
+    pub(crate) fn new(tell: &'t dyn Fn(Progress), watch: &Watch) -> Self {
+        Self { tell, start: watch.start, told: Cell::default(), calls: Cell::default() }
+    }
+
+    /// Cheap enough for every state. `progress` is given the time that has passed.
+    pub(crate) fn tick(&self, progress: impl FnOnce(Duration) -> Progress) {
+        if !self.calls.replace(self.calls.get().wrapping_add(1)).is_multiple_of(64) {
+            return;
+        }
+        let elapsed = self.start.elapsed();
+        if elapsed >= self.told.get() + TELL_AFTER {
+            self.told.set(elapsed);
+            (self.tell)(progress(elapsed));
+        }
+    }
+}
+
+/// What an exploration is doing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    /// It looks for states.
+    States,
+    /// It takes random walks. `left` counts walks, and distinct states are not counted.
+    Walks,
+    /// It has all states, and goes over them again for the properties of behaviours. `left` counts those still to come.
+    Behaviours,
+}
+
 /// How far an exploration has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
+    /// What it is doing.
+    pub phase: Phase,
     /// Steps that lead from states, and initial states.
     pub generated: u64,
     /// Distinct states.

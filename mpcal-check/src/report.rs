@@ -66,7 +66,7 @@ pub struct State {
 }
 
 impl Report {
-    /// Expects that everything holds, and that everything was looked at.
+    /// Expects that everything holds, and that no limit was reached.
     ///
     /// # Panics
     /// With a counterexample otherwise.
@@ -74,6 +74,12 @@ impl Report {
     pub fn expect_no_violation(&self) {
         assert!(matches!(self.verdict, Verdict::Holds), "{self}");
         assert!(!self.incomplete, "not every state was looked at: {self}");
+    }
+
+    /// Whether every state was looked at, unless something is wrong: no limit was reached, and the search was not by walks.
+    #[must_use]
+    pub fn is_exhaustive(&self) -> bool {
+        !self.incomplete && self.distinct > 0
     }
 
     /// The labels that no step was taken at, with their archetypes.

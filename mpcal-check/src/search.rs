@@ -6,10 +6,10 @@ use std::time::Instant;
 
 use mpcal_values::EvalError;
 
-use crate::breadth_first::{breadth_first_watched, Counterexample, Explored};
+use crate::breadth_first::{breadth_first, Counterexample, Explored};
 use crate::depth_first::depth_first;
 use crate::graph::Graph;
-use crate::limits::{Limits, Progress};
+use crate::limits::{Limits, Phase, Progress, Teller};
 use crate::liveness::{self, Lasso, Property};
 use crate::report::{Report, State, Verdict};
 use crate::system::{Action, System, Worker};
@@ -119,11 +119,11 @@ where
     let Search { limits, way, .. } = *search;
     let watch = limits.watch();
     let found = match way {
-        Way::BreadthFirst => breadth_first_watched(system, search, tell)?,
-        Way::DepthFirst(bound) => depth_first(system, bound, limits)?,
+        Way::BreadthFirst => breadth_first(system, search, tell)?,
+        Way::DepthFirst(bound) => depth_first(system, bound, limits, tell)?,
         Way::Walks(walks) => {
             // Of behaviours that do not end, walks say nothing.
-            let found = random_walks(system, walks, limits)?;
+            let found = random_walks(system, walks, limits, tell)?;
             Explored { incomplete: found.incomplete || !properties.is_empty(), ..found }
         }
     };
@@ -138,7 +138,13 @@ where
         }
         None if properties.is_empty() || incomplete => Verdict::Holds,
         None => {
-            let graph = Graph::unless(system, |_| watch.is_over());
+            let (teller, (generated, distinct, depth)) =
+                (Teller::new(tell, &watch), (found.generated, found.distinct, found.depth));
+            let graph = Graph::unless(system, |known| {
+                let left = distinct.saturating_sub(known.into());
+                teller.tick(|elapsed| Progress { phase: Phase::Behaviours, generated, distinct, depth, left, elapsed });
+                watch.is_over()
+            });
             incomplete = matches!(graph, Ok(None));
             let found = graph.and_then(|graph| match graph {
                 Some(graph) => liveness::violated(system, &graph, properties),

@@ -4,7 +4,7 @@ use fastrand::Rng;
 use mpcal_values::EvalError;
 
 use crate::breadth_first::{sum, Counterexample, Explored};
-use crate::limits::Limits;
+use crate::limits::{Limits, Phase, Progress, Teller};
 use crate::system::{Action, Standing, System, Worker};
 
 /// Random walks. Equal ones see the same states.
@@ -29,11 +29,19 @@ impl Default for Walks {
 ///
 /// # Errors
 /// If an initial value cannot be evaluated.
-pub fn random_walks<S: System>(system: &S, walks: Walks, limits: Limits) -> Result<Explored, EvalError> {
+pub fn random_walks<S: System>(
+    system: &S,
+    walks: Walks,
+    limits: Limits,
+    tell: &dyn Fn(Progress),
+) -> Result<Explored, EvalError> {
     let (mut worker, initial, width) = (system.worker()?, system.initial()?, system.width());
     let (mut generated, mut depth, mut failure) = (0, 0, None);
     let watch = limits.watch();
+    let teller = Teller::new(tell, &watch);
     for walk in 0..walks.count {
+        let left = walks.count - walk;
+        teller.tick(|elapsed| Progress { phase: Phase::Walks, generated, distinct: 0, depth, left, elapsed });
         // A walk does not depend on those before it, so one can be repeated alone.
         let mut rng = Rng::with_seed(walks.seed.wrapping_add(walk));
         let first = initial.chunks(width).nth(rng.usize(..initial.len() / width.max(1))).unwrap_or_default();

@@ -337,6 +337,7 @@ impl Compilation {
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.questions(out);
             let mut asked = self.ask(&operators, out)?;
+            self.configuration()?.refuse_translated(&asked.names, out);
             specialize::specialize(&mut asked.model, &mut asked.normal);
             Some(asked)
         };

@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use mpcal_values::Value;
 
 use crate::diagnostic::{nearest, Diagnostic, Diagnostics};
+use crate::pluscal::Names;
 use crate::resolve::Override;
 use crate::resolved::{Definition, Expr, ExprKind, Literal, Model, Role};
 use crate::source::{Source, Span};
@@ -20,6 +21,8 @@ use crate::syntax::lex::{lex, Token, TokenKind, Until};
 #[derive(Clone, Debug, Default)]
 pub struct Configuration {
     given: HashMap<Symbol, Literal>,
+    /// The same names, with their places.
+    places: Vec<(Symbol, Span)>,
     /// `Nat <- Small`: names, with the operators in their places.
     pub(crate) replaced: Vec<Override>,
     /// The names in the other sections.
@@ -105,6 +108,19 @@ impl Configuration {
         self.given.contains_key(&name)
     }
 
+    /// Refuses values for what the translation defines: TLC would put them in its place, and the interpreter has no translation.
+    pub(crate) fn refuse_translated(&self, names: &Names, out: &mut Diagnostics) {
+        const DEFINED: [&str; 7] = ["Init", "Next", "Spec", "vars", "ProcSet", "Terminating", "Termination"];
+        let is_defined =
+            |name: &Symbol| DEFINED.contains(&&**name) || names.all_labels().any(|(_, label)| label == name);
+        for (name, span) in self.places.iter().filter(|(name, _)| is_defined(name)) {
+            out.push(
+                Diagnostic::error("configuration", *span, format!("`{name}` is defined by the translation"))
+                    .help("check it with `mpcal-build tlc`, which can give it a value"),
+            );
+        }
+    }
+
     /// What it asks of a model: the operators, and where it names them. What only TLC can answer is an error, and so is
     /// what could not be read: it may ask for more.
     pub(crate) fn questions(&self, out: &mut Diagnostics) -> Vec<(Role, Symbol, Span)> {
@@ -183,6 +199,8 @@ pub fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
             found.cut = found.cut.or(Some(token.span));
         } else if !in_constants && token.kind == TokenKind::Word {
             found.named.push(Named { section, name: word.into(), span: token.span });
+        } else if !in_constants && word != "," {
+            found.cut = found.cut.or(Some(token.span));
         } else if in_constants && token.kind == TokenKind::Word {
             match parser.symbol() {
                 Some("=") => match parser.value(0) {
@@ -191,6 +209,7 @@ pub fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
                             found.other_default = Some(token.span);
                         }
                         found.given.insert(word.into(), value);
+                        found.places.push((word.into(), token.span));
                     }
                     None => {
                         out.push(unreadable(token.span, word));

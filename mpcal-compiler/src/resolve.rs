@@ -21,7 +21,7 @@ use crate::configuration::Configuration;
 use crate::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::operators;
 use crate::resolved::{
-    Archetype, ArchetypeId, Argument, BoundId, Expr, Initial, MappingMacro, MappingMacroId, Model, Procedure,
+    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, MappingMacro, MappingMacroId, Model, Procedure,
     ProcedureId, Process, Variable, VariableId, VariableKind,
 };
 use crate::source::{Sources, Span};
@@ -160,6 +160,9 @@ pub fn resolve(
         } else if !is_own || cx.missing_module_here().is_some() {
             // Nothing of the block needs it.
             cx.out.truncate(before);
+            let unknown =
+                cx.model.expr(ExprKind::Opaque("ASSUME".into(), "it mentions what is not known"), assume.span);
+            cx.model.extended_assumes.push(unknown);
         }
     }
     let (mut pending, before) = (configuration.replaced.clone(), cx.out.len());

@@ -110,7 +110,7 @@ pub fn emit(
             return None;
         }
     };
-    Some(blank_lines(&prettyplease::unparse(&file)))
+    Some(blank_lines(&one_line_calls(&prettyplease::unparse(&file))))
 }
 
 /// A way to write types as the module does.
@@ -121,12 +121,25 @@ pub fn type_printer<'m>(
     types: &'m Types,
 ) -> impl Fn(&Type) -> String + 'm {
     let cx = Emitter::new(source, model, normal, types);
-    move |t| {
-        let spaced = cx.rust_type(t).to_string();
-        [("rt :: ", ""), (" < ", "<"), (" >", ">"), (" ,", ",")]
-            .iter()
-            .fold(spaced, |text, (from, to)| text.replace(from, to))
-    }
+    move |t| unspaced(&cx.rust_type(t).to_string().replace("rt :: ", ""))
+}
+
+/// Tokens of a type without the spaces that nobody writes.
+fn unspaced(tokens: &str) -> String {
+    let marks = [(" < ", "<"), (" >", ">"), (" ,", ","), (" : ", ": ")];
+    marks.iter().fold(tokens.to_owned(), |text, (from, to)| text.replace(from, to))
+}
+
+/// Writes each call of `over_variable!` as people would: inside a macro the printer cannot tell a type from a comparison.
+fn one_line_calls(text: &str) -> String {
+    const CALL: &str = "\n    rt::over_variable!(";
+    let mut parts = text.split(CALL);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |done, part| {
+        let (arguments, rest) = part.split_once(");").expect("a call ends");
+        let arguments: Vec<_> = arguments.split_whitespace().collect();
+        done + CALL + &unspaced(&arguments.join(" ")) + ");" + rest
+    })
 }
 
 /// A number in hexadecimal, with separators.

@@ -351,8 +351,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Node(broadcast, started, echoed, ready, done) { Listen => listen }; refs
-            said, wish, delivered
+            Node(broadcast, started, echoed, ready, done) { Listen => listen };
+            refs(said, wish, delivered)
         );
     }
     pub use node::{Node, NodeParameters};
@@ -445,7 +445,7 @@ mod model {
                 Ok(Label::Done)
             }
         }
-        rt::archetype!(Silence = "silence" { Fall => fall }; refs said);
+        rt::archetype!(Silence = "silence" { Fall => fall }; refs(said));
     }
     pub use silence::{Silence, SilenceParameters};
 
@@ -511,10 +511,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        SignedLinkOverSaid : SignedLink, rt::Function < i64, rt::Function < rt::Str,
-        rt::Function < i64, rt::Str > > >
-    );
+    rt::over_variable!(SignedLinkOverSaid: SignedLink, rt::Function<i64, rt::Function<rt::Str, rt::Function<i64, rt::Str>>>);
 
     /// `Wish` over the variable `wish`, as the model has it.
     pub struct WishOverWish {
@@ -544,7 +541,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWish : Wish, bool);
+    rt::over_variable!(WishOverWish: Wish, bool);
 
     /// `Delivery` over the variable `delivered`, as the model has it.
     pub struct DeliveryOverDelivered {
@@ -575,7 +572,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DeliveryOverDelivered : Delivery, rt::Function < i64, rt::Str >);
+    rt::over_variable!(DeliveryOverDelivered: Delivery, rt::Function<i64, rt::Str>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -791,8 +791,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Server(promised, held, length, told) { Serve => serve }; refs inbox, send,
-            ask, decided, election, heartbeat, crash, term, origin, log
+            Server(promised, held, length, told) { Serve => serve }; refs(inbox, send,
+            ask, decided, election, heartbeat, crash, term, origin, log)
         );
     }
     pub use server::{Server, ServerParameters};
@@ -868,7 +868,7 @@ mod model {
                 Ok(Label::Speak)
             }
         }
-        rt::archetype!(Store = "store" { Speak => speak }; refs agreement);
+        rt::archetype!(Store = "store" { Speak => speak }; refs(agreement));
     }
     pub use store::{Store, StoreParameters};
 
@@ -904,9 +904,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        InboxOverNetwork : Inbox, rt::Function < i64, rt::Set < InboxRead > >
-    );
+    rt::over_variable!(InboxOverNetwork: Inbox, rt::Function<i64, rt::Set<InboxRead>>);
 
     /// `Post` over the variable `network`, as the model has it.
     pub struct PostOverNetwork {
@@ -955,9 +953,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        PostOverNetwork : Post, rt::Function < i64, rt::Set < InboxRead > >
-    );
+    rt::over_variable!(PostOverNetwork: Post, rt::Function<i64, rt::Set<InboxRead>>);
 
     /// `Asked` over the variable `agreement`, as the model has it.
     pub struct AskedOverAgreement {
@@ -987,7 +983,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AskedOverAgreement : Asked, Said);
+    rt::over_variable!(AskedOverAgreement: Asked, Said);
 
     /// `Decided` over the variable `agreement`, as the model has it.
     pub struct DecidedOverAgreement {
@@ -1030,7 +1026,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DecidedOverAgreement : Decided, Said);
+    rt::over_variable!(DecidedOverAgreement: Decided, Said);
 
     /// `Anytime` over the variable `timeouts`, as the model has it.
     pub struct AnytimeOverTimeouts {
@@ -1060,7 +1056,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnytimeOverTimeouts : Anytime, bool);
+    rt::over_variable!(AnytimeOverTimeouts: Anytime, bool);
 
     /// `Anytime` over the variable `heartbeats`, as the model has it.
     pub struct AnytimeOverHeartbeats {
@@ -1090,7 +1086,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnytimeOverHeartbeats : Anytime, bool);
+    rt::over_variable!(AnytimeOverHeartbeats: Anytime, bool);
 
     /// `Anytime` over the variable `crashes`, as the model has it.
     pub struct AnytimeOverCrashes {
@@ -1120,7 +1116,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnytimeOverCrashes : Anytime, bool);
+    rt::over_variable!(AnytimeOverCrashes: Anytime, bool);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -543,8 +543,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Server(done, seen) { Serve => serve }; refs looks, votes, labels, wish,
-            screen
+            Server(done, seen) { Serve => serve }; refs(looks, votes, labels, wish,
+            screen)
         );
     }
     pub use server::{Server, ServerParameters};
@@ -720,7 +720,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs looks, votes, labels);
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs(looks, votes, labels));
     }
     pub use hearing::{Hearing, HearingParameters};
 
@@ -775,10 +775,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        GrowOnlyOverLooks : GrowOnly, rt::Function < i64, rt::Seq < rt::Function < i64,
-        i64 > > >
-    );
+    rt::over_variable!(GrowOnlyOverLooks: GrowOnly, rt::Function<i64, rt::Seq<rt::Function<i64, i64>>>);
 
     /// `UpAndDown` over the variable `votes`, as the model has it.
     pub struct UpAndDownOverVotes {
@@ -817,9 +814,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        UpAndDownOverVotes : UpAndDown, rt::Function < i64, rt::Seq < Counts > >
-    );
+    rt::over_variable!(UpAndDownOverVotes: UpAndDown, rt::Function<i64, rt::Seq<Counts>>);
 
     /// `LastWriterWins` over the variable `labels`, as the model has it.
     pub struct LastWriterWinsOverLabels {
@@ -862,10 +857,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LastWriterWinsOverLabels : LastWriterWins, rt::Function < i64, rt::Seq <
-        rt::Function < rt::Str, One > > >
-    );
+    rt::over_variable!(LastWriterWinsOverLabels: LastWriterWins, rt::Function<i64, rt::Seq<rt::Function<rt::Str, One>>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -930,7 +922,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, Wishes);
+    rt::over_variable!(WishOverWishes: Wish, Wishes);
 
     /// `Screen` over the variable `screens`, as the model has it.
     pub struct ScreenOverScreens {
@@ -961,7 +953,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ScreenOverScreens : Screen, rt::Function < i64, Seen >);
+    rt::over_variable!(ScreenOverScreens: Screen, rt::Function<i64, Seen>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -189,7 +189,9 @@ mod model {
                 }
             }
         }
-        rt::archetype!(Supplier(request, next, told) { Supply => supply }; refs network);
+        rt::archetype!(
+            Supplier(request, next, told) { Supply => supply }; refs(network)
+        );
     }
     pub use supplier::{Supplier, SupplierParameters};
 
@@ -284,7 +286,7 @@ mod model {
             }
         }
         rt::archetype!(
-            Worker(answer, working) { Ask => ask, Take => take }; refs network, done
+            Worker(answer, working) { Ask => ask, Take => take }; refs(network, done)
         );
     }
     pub use worker::{Worker, WorkerParameters};
@@ -320,9 +322,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinkOverNetwork : Link, rt::Function < i64, rt::Seq < Request > >
-    );
+    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Seq<Request>>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

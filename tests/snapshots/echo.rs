@@ -128,7 +128,7 @@ mod model {
                 }
             }
         }
-        rt::archetype!(Echoer(served) { Echo => echo }; refs network);
+        rt::archetype!(Echoer(served) { Echo => echo }; refs(network));
     }
     pub use echoer::{Echoer, EchoerParameters};
 
@@ -217,7 +217,7 @@ mod model {
                 Ok(Label::Say)
             }
         }
-        rt::archetype!(Caller(word) { Say => say, Hear => hear }; refs network);
+        rt::archetype!(Caller(word) { Say => say, Hear => hear }; refs(network));
     }
     pub use caller::{Caller, CallerParameters};
 
@@ -252,9 +252,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinkOverNetwork : Link, rt::Function < i64, rt::Seq < Message > >
-    );
+    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Seq<Message>>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

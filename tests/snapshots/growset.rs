@@ -261,8 +261,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Replica(elements) { Serve => serve }; refs news, others, requests, answers,
-            tick
+            Replica(elements) { Serve => serve }; refs(news, others, requests, answers,
+            tick)
         );
     }
     pub use replica::{Replica, ReplicaParameters};
@@ -299,9 +299,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        NewsOverNews : News, rt::Function < i64, rt::Set < rt::Set < rt::Str > > >
-    );
+    rt::over_variable!(NewsOverNews: News, rt::Function<i64, rt::Set<rt::Set<rt::Str>>>);
 
     /// `Broadcast` over the variable `news`, as the model has it.
     pub struct BroadcastOverNews {
@@ -350,10 +348,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        BroadcastOverNews : Broadcast, rt::Function < i64, rt::Set < rt::Set < rt::Str >
-        > >
-    );
+    rt::over_variable!(BroadcastOverNews: Broadcast, rt::Function<i64, rt::Set<rt::Set<rt::Str>>>);
 
     /// `Requests` over the variable `requests`, as the model has it.
     pub struct RequestsOverRequests {
@@ -409,9 +404,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        RequestsOverRequests : Requests, rt::Function < i64, RequestsRecord >
-    );
+    rt::over_variable!(RequestsOverRequests: Requests, rt::Function<i64, RequestsRecord>);
 
     /// `Answers` over the variable `answers`, as the model has it.
     pub struct AnswersOverAnswers {
@@ -446,9 +439,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        AnswersOverAnswers : Answers, rt::Function < i64, rt::Set < rt::Str > >
-    );
+    rt::over_variable!(AnswersOverAnswers: Answers, rt::Function<i64, rt::Set<rt::Str>>);
 
     /// `Sometimes` over the variable `tick`, as the model has it.
     pub struct SometimesOverTick {
@@ -478,7 +469,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverTick : Sometimes, bool);
+    rt::over_variable!(SometimesOverTick: Sometimes, bool);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

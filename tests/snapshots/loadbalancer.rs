@@ -264,7 +264,7 @@ mod model {
                 Ok(Label::Balance)
             }
         }
-        rt::archetype!(Balance { Balance => balance }; refs questions, dead);
+        rt::archetype!(Balance { Balance => balance }; refs(questions, dead));
     }
     pub use balance::{Balance, BalanceParameters};
 
@@ -351,7 +351,7 @@ mod model {
                 Ok(Label::Serve)
             }
         }
-        rt::archetype!(Server { Serve => serve }; refs questions, answers, files);
+        rt::archetype!(Server { Serve => serve }; refs(questions, answers, files));
     }
     pub use server::{Server, ServerParameters};
 
@@ -570,7 +570,7 @@ mod model {
         }
         rt::archetype!(
             Client(file, version, parts, tries, source) { Want => want, Ask => ask, Take
-            => take, Check => check }; refs questions, answers, wish, told, late
+            => take, Check => check }; refs(questions, answers, wish, told, late)
         );
     }
     pub use client::{Client, ClientParameters};
@@ -615,10 +615,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LettersOverQuestions : Letters, rt::Function < i64, rt::Function < Question, i64
-        > >
-    );
+    rt::over_variable!(LettersOverQuestions: Letters, rt::Function<i64, rt::Function<Question, i64>>);
 
     /// `Detector` over the variable `dead`, as the model has it.
     pub struct DetectorOverDead {
@@ -648,7 +645,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DetectorOverDead : Detector, rt::Function < i64, bool >);
+    rt::over_variable!(DetectorOverDead: Detector, rt::Function<i64, bool>);
 
     /// `Letters` over the variable `answers`, as the model has it.
     pub struct LettersOverAnswers {
@@ -686,9 +683,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LettersOverAnswers : Letters, rt::Function < i64, rt::Function < Answer, i64 > >
-    );
+    rt::over_variable!(LettersOverAnswers: Letters, rt::Function<i64, rt::Function<Answer, i64>>);
 
     /// `Disk` over the variable `files`, as the model has it.
     pub struct DiskOverFiles {
@@ -722,7 +717,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DiskOverFiles : Disk, rt::Function < rt::Str, rt::Set < File > >);
+    rt::over_variable!(DiskOverFiles: Disk, rt::Function<rt::Str, rt::Set<File>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -755,7 +750,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, i64);
+    rt::over_variable!(WishOverWishes: Wish, i64);
 
     /// `Told` over the variable `told`, as the model has it.
     pub struct ToldOverTold {
@@ -789,7 +784,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverTold : Told, rt::Set < ToldRecord >);
+    rt::over_variable!(ToldOverTold: Told, rt::Set<ToldRecord>);
 
     /// `Late` over the variable `late`, as the model has it.
     pub struct LateOverLate {
@@ -818,7 +813,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(LateOverLate : Late, bool);
+    rt::over_variable!(LateOverLate: Late, bool);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

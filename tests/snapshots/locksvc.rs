@@ -174,8 +174,8 @@ mod model {
             }
         }
         rt::archetype!(
-            LockServer(message, waiting) { Serve => serve, Handle => handle }; refs
-            network
+            LockServer(message, waiting) { Serve => serve, Handle => handle };
+            refs(network)
         );
     }
     pub use lock_server::{LockServer, LockServerParameters};
@@ -293,7 +293,7 @@ mod model {
         }
         rt::archetype!(
             LockClient(answer) { Acquire => acquire, Granted => granted, Work => work };
-            refs network, holding, rounds
+            refs(network, holding, rounds)
         );
     }
     pub use lock_client::{LockClient, LockClientParameters};
@@ -332,9 +332,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        InboxOverNetwork : Inbox, rt::Function < i64, rt::Seq < Message > >
-    );
+    rt::over_variable!(InboxOverNetwork: Inbox, rt::Function<i64, rt::Seq<Message>>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

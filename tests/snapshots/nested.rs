@@ -141,7 +141,7 @@ mod model {
             }
         }
         rt::archetype!(
-            Desk { Sign => sign, Tell => tell }; refs signatures, visitor, told
+            Desk { Sign => sign, Tell => tell }; refs(signatures, visitor, told)
         );
     }
     pub use desk::{Desk, DeskParameters};
@@ -221,7 +221,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs signatures);
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs(signatures));
     }
     pub use hearing::{Hearing, HearingParameters};
 
@@ -257,10 +257,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        GrowOnlySetOverSignatures : GrowOnlySet, rt::Function < i64, rt::Set < rt::Str >
-        >
-    );
+    rt::over_variable!(GrowOnlySetOverSignatures: GrowOnlySet, rt::Function<i64, rt::Set<rt::Str>>);
 
     /// `Visitor` over the variable `visits`, as the model has it.
     pub struct VisitorOverVisits {
@@ -293,7 +290,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(VisitorOverVisits : Visitor, i64);
+    rt::over_variable!(VisitorOverVisits: Visitor, i64);
 
     /// `Told` over the variable `told`, as the model has it.
     pub struct ToldOverTold {
@@ -324,7 +321,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverTold : Told, rt::Function < i64, i64 >);
+    rt::over_variable!(ToldOverTold: Told, rt::Function<i64, i64>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -681,8 +681,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Server(role, epoch, waits, owed, asked) { Serve => serve }; refs network,
-            requests, answer, dead, entries, answers
+            Server(role, epoch, waits, owed, asked) { Serve => serve }; refs(network,
+            requests, answer, dead, entries, answers)
         );
     }
     pub use server::{Server, ServerParameters};
@@ -755,7 +755,7 @@ mod model {
                 Ok(Label::Judge)
             }
         }
-        rt::archetype!(Judge(judged) { Judge => judge }; refs network);
+        rt::archetype!(Judge(judged) { Judge => judge }; refs(network));
     }
     pub use judge::{Judge, JudgeParameters};
 
@@ -912,8 +912,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Client(command, server) { Think => think, Ask => ask, Hear => hear }; refs
-            requests, answers, wish, told, late
+            Client(command, server) { Think => think, Ask => ask, Hear => hear };
+            refs(requests, answers, wish, told, late)
         );
     }
     pub use client::{Client, ClientParameters};
@@ -963,10 +963,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        DurableLinkOverNetwork : DurableLink, rt::Function < i64, rt::Function < i64,
-        rt::Seq < Message > > >
-    );
+    rt::over_variable!(DurableLinkOverNetwork: DurableLink, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Requests` over the variable `requests`, as the model has it.
     pub struct RequestsOverRequests {
@@ -1007,9 +1004,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        RequestsOverRequests : Requests, rt::Function < i64, rt::Set < Request > >
-    );
+    rt::over_variable!(RequestsOverRequests: Requests, rt::Function<i64, rt::Set<Request>>);
 
     /// `Answers` over the variable `answers`, as the model has it.
     pub struct AnswersOverAnswers {
@@ -1058,9 +1053,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        AnswersOverAnswers : Answers, rt::Function < i64, rt::Set < Reply > >
-    );
+    rt::over_variable!(AnswersOverAnswers: Answers, rt::Function<i64, rt::Set<Reply>>);
 
     /// `Detector` over the variable `doubts`, as the model has it.
     pub struct DetectorOverDoubts {
@@ -1101,7 +1094,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DetectorOverDoubts : Detector, rt::Function < i64, i64 >);
+    rt::over_variable!(DetectorOverDoubts: Detector, rt::Function<i64, i64>);
 
     /// `Answer` over the variable `answers`, as the model has it.
     pub struct AnswerOverAnswers {
@@ -1131,9 +1124,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        AnswerOverAnswers : Answer, rt::Function < i64, rt::Set < Reply > >
-    );
+    rt::over_variable!(AnswerOverAnswers: Answer, rt::Function<i64, rt::Set<Reply>>);
 
     /// `Wish` over the variable `users`, as the model has it.
     pub struct WishOverUsers {
@@ -1189,7 +1180,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverUsers : Wish, Users);
+    rt::over_variable!(WishOverUsers: Wish, Users);
 
     /// `Told` over the variable `users`, as the model has it.
     pub struct ToldOverUsers {
@@ -1253,7 +1244,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverUsers : Told, Users);
+    rt::over_variable!(ToldOverUsers: Told, Users);
 
     /// `Late` over the variable `delays`, as the model has it.
     pub struct LateOverDelays {
@@ -1285,7 +1276,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(LateOverDelays : Late, i64);
+    rt::over_variable!(LateOverDelays: Late, i64);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

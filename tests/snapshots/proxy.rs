@@ -295,7 +295,7 @@ mod model {
         }
         rt::archetype!(
             Relay(request, message, backend, tried) { Accept => accept, Forward =>
-            forward, Relay => relay }; refs network, suspected
+            forward, Relay => relay }; refs(network, suspected)
         );
     }
     pub use relay::{Relay, RelayParameters};
@@ -385,7 +385,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Backend(work) { Receive => receive, Answer => answer }; refs network, crashed
+            Backend(work) { Receive => receive, Answer => answer }; refs(network,
+            crashed)
         );
     }
     pub use backend::{Backend, BackendParameters};
@@ -495,8 +496,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Client(rounds, reply, id) { Request => request, Response => response }; refs
-            network, told
+            Client(rounds, reply, id) { Request => request, Response => response };
+            refs(network, told)
         );
     }
     pub use client::{Client, ClientParameters};
@@ -559,7 +560,7 @@ mod model {
                 Ok(Label::Done)
             }
         }
-        rt::archetype!(Fate = "fate" { Crash => crash }; refs crashed);
+        rt::archetype!(Fate = "fate" { Crash => crash }; refs(crashed));
     }
     pub use fate::{Fate, FateParameters};
 
@@ -594,9 +595,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinkOverNetwork : Link, rt::Function < i64, rt::Seq < Message > >
-    );
+    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Seq<Message>>);
 
     /// `Detector` over the variable `crashed`, as the model has it.
     pub struct DetectorOverCrashed {
@@ -638,7 +637,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DetectorOverCrashed : Detector, rt::Function < i64, bool >);
+    rt::over_variable!(DetectorOverCrashed: Detector, rt::Function<i64, bool>);
 
     /// `Told` over the variable `log`, as the model has it.
     pub struct ToldOverLog {
@@ -668,7 +667,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverLog : Told, rt::Seq < rt::Value >);
+    rt::over_variable!(ToldOverLog: Told, rt::Seq<rt::Value>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -3328,9 +3328,9 @@ mod model {
         rt::archetype!(
             Server(role, ballot, votes, fresh, next, r#match = "match", first, round,
             heard, resent, reads, handing, commit, applied) { Start => start, Serve =>
-            serve }; refs inbox, send, requests, answer, election, promise, promised,
+            serve }; refs(inbox, send, requests, answer, election, promise, promised,
             heartbeat, change, transfer, crash, leader, term, vote, log, snapshot,
-            machine
+            machine)
         );
     }
     pub use server::{Server, ServerParameters};
@@ -3547,7 +3547,7 @@ mod model {
         }
         rt::archetype!(
             Client(number, command, again, seen, server) { Idle => idle, Ask => ask,
-            Answer => answer }; refs wish, requests, replies, patience, report
+            Answer => answer }; refs(wish, requests, replies, patience, report)
         );
     }
     pub use client::{Client, ClientParameters};
@@ -3594,10 +3594,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        InboxOverNetwork : Inbox, rt::Function < i64, rt::Function < i64, rt::Seq <
-        InboxRead > > >
-    );
+    rt::over_variable!(InboxOverNetwork: Inbox, rt::Function<i64, rt::Function<i64, rt::Seq<InboxRead>>>);
 
     /// `Post` over the variable `network`, as the model has it.
     pub struct PostOverNetwork {
@@ -3660,10 +3657,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        PostOverNetwork : Post, rt::Function < i64, rt::Function < i64, rt::Seq <
-        InboxRead > > >
-    );
+    rt::over_variable!(PostOverNetwork: Post, rt::Function<i64, rt::Function<i64, rt::Seq<InboxRead>>>);
 
     /// `Queued` over the variable `requests`, as the model has it.
     pub struct QueuedOverRequests {
@@ -3709,9 +3703,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        QueuedOverRequests : Queued, rt::Function < i64, rt::Seq < Request > >
-    );
+    rt::over_variable!(QueuedOverRequests: Queued, rt::Function<i64, rt::Seq<Request>>);
 
     /// `Told` over the variable `replies`, as the model has it.
     pub struct ToldOverReplies {
@@ -3779,9 +3771,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        ToldOverReplies : Told, rt::Function < i64, rt::Seq < ReplyRecord > >
-    );
+    rt::over_variable!(ToldOverReplies: Told, rt::Function<i64, rt::Seq<ReplyRecord>>);
 
     /// `Sometimes` over the variable `timeouts`, as the model has it.
     pub struct SometimesOverTimeouts {
@@ -3813,7 +3803,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverTimeouts : Sometimes, i64);
+    rt::over_variable!(SometimesOverTimeouts: Sometimes, i64);
 
     /// `Promise` over the variable `promises`, as the model has it.
     pub struct PromiseOverPromises {
@@ -3864,9 +3854,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        PromiseOverPromises : Promise, rt::Function < i64, rt::Set < i64 > >
-    );
+    rt::over_variable!(PromiseOverPromises: Promise, rt::Function<i64, rt::Set<i64>>);
 
     /// `Promised` over the variable `promises`, as the model has it.
     pub struct PromisedOverPromises {
@@ -3909,9 +3897,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        PromisedOverPromises : Promised, rt::Function < i64, rt::Set < i64 > >
-    );
+    rt::over_variable!(PromisedOverPromises: Promised, rt::Function<i64, rt::Set<i64>>);
 
     /// `Sometimes` over the variable `heartbeats`, as the model has it.
     pub struct SometimesOverHeartbeats {
@@ -3943,7 +3929,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverHeartbeats : Sometimes, i64);
+    rt::over_variable!(SometimesOverHeartbeats: Sometimes, i64);
 
     /// `Wanted` over the variable `changes`, as the model has it.
     pub struct WantedOverChanges {
@@ -3978,7 +3964,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WantedOverChanges : Wanted, i64);
+    rt::over_variable!(WantedOverChanges: Wanted, i64);
 
     /// `Sometimes` over the variable `transfers`, as the model has it.
     pub struct SometimesOverTransfers {
@@ -4010,7 +3996,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverTransfers : Sometimes, i64);
+    rt::over_variable!(SometimesOverTransfers: Sometimes, i64);
 
     /// `Sometimes` over the variable `crashes`, as the model has it.
     pub struct SometimesOverCrashes {
@@ -4042,7 +4028,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverCrashes : Sometimes, i64);
+    rt::over_variable!(SometimesOverCrashes: Sometimes, i64);
 
     /// `Asked` over the variable `history`, as the model has it.
     pub struct AskedOverHistory {
@@ -4092,7 +4078,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AskedOverHistory : Asked, rt::Seq < History >);
+    rt::over_variable!(AskedOverHistory: Asked, rt::Seq<History>);
 
     /// `Reply` over the variable `replies`, as the model has it.
     pub struct ReplyOverReplies {
@@ -4129,9 +4115,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        ReplyOverReplies : Reply, rt::Function < i64, rt::Seq < ReplyRecord > >
-    );
+    rt::over_variable!(ReplyOverReplies: Reply, rt::Function<i64, rt::Seq<ReplyRecord>>);
 
     /// `Sometimes` over the variable `impatience`, as the model has it.
     pub struct SometimesOverImpatience {
@@ -4163,7 +4147,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverImpatience : Sometimes, i64);
+    rt::over_variable!(SometimesOverImpatience: Sometimes, i64);
 
     /// `Answered` over the variable `history`, as the model has it.
     pub struct AnsweredOverHistory {
@@ -4205,7 +4189,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnsweredOverHistory : Answered, rt::Seq < History >);
+    rt::over_variable!(AnsweredOverHistory: Answered, rt::Seq<History>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -450,8 +450,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Replica(clocks, waiting) { Serve => serve }; refs network, others, wish,
-            told, entries
+            Replica(clocks, waiting) { Serve => serve }; refs(network, others, wish,
+            told, entries)
         );
     }
     pub use replica::{Replica, ReplicaParameters};
@@ -494,10 +494,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinkOverNetwork : Link, rt::Function < i64, rt::Function < i64, rt::Seq < Message
-        > > >
-    );
+    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Links` over the variable `network`, as the model has it.
     pub struct LinksOverNetwork {
@@ -550,10 +547,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinksOverNetwork : Links, rt::Function < i64, rt::Function < i64, rt::Seq <
-        Message > > >
-    );
+    rt::over_variable!(LinksOverNetwork: Links, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -595,7 +589,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, i64);
+    rt::over_variable!(WishOverWishes: Wish, i64);
 
     /// `Told` over the variable `told`, as the model has it.
     pub struct ToldOverTold {
@@ -630,9 +624,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        ToldOverTold : Told, rt::Function < i64, rt::Seq < ToldRecord > >
-    );
+    rt::over_variable!(ToldOverTold: Told, rt::Function<i64, rt::Seq<ToldRecord>>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -363,8 +363,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Member(ticket, promised, waiting, open, agreed) { Serve => serve }; refs
-            network, others, wish, told, count
+            Member(ticket, promised, waiting, open, agreed) { Serve => serve };
+            refs(network, others, wish, told, count)
         );
     }
     pub use member::{Member, MemberParameters};
@@ -414,10 +414,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinkOverNetwork : Link, rt::Function < i64, rt::Function < i64, rt::Seq < Message
-        > > >
-    );
+    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Links` over the variable `network`, as the model has it.
     pub struct LinksOverNetwork {
@@ -470,10 +467,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        LinksOverNetwork : Links, rt::Function < i64, rt::Function < i64, rt::Seq <
-        Message > > >
-    );
+    rt::over_variable!(LinksOverNetwork: Links, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -508,7 +502,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, i64);
+    rt::over_variable!(WishOverWishes: Wish, i64);
 
     /// `Told` over the variable `told`, as the model has it.
     pub struct ToldOverTold {
@@ -539,7 +533,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverTold : Told, rt::Seq < ToldRecord >);
+    rt::over_variable!(ToldOverTold: Told, rt::Seq<ToldRecord>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

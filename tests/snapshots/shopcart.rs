@@ -356,8 +356,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Shopper(seen) { Start => start, Shop => shop }; refs cart, wish, screen,
-            crash
+            Shopper(seen) { Start => start, Shop => shop }; refs(cart, wish, screen,
+            crash)
         );
     }
     pub use shopper::{Shopper, ShopperParameters};
@@ -446,7 +446,7 @@ mod model {
                 Ok(Label::Hear)
             }
         }
-        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs carts);
+        rt::archetype!(Hearing = "hearing" { Hear => hear }; refs(carts));
     }
     pub use hearing::{Hearing, HearingParameters};
 
@@ -491,9 +491,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        AddWinsOverCarts : AddWins, rt::Function < i64, rt::Seq < Replica > >
-    );
+    rt::over_variable!(AddWinsOverCarts: AddWins, rt::Function<i64, rt::Seq<Replica>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -531,7 +529,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, i64);
+    rt::over_variable!(WishOverWishes: Wish, i64);
 
     /// `Screen` over the variable `screens`, as the model has it.
     pub struct ScreenOverScreens {
@@ -566,9 +564,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        ScreenOverScreens : Screen, rt::Function < i64, rt::Set < rt::Str > >
-    );
+    rt::over_variable!(ScreenOverScreens: Screen, rt::Function<i64, rt::Set<rt::Str>>);
 
     /// `Sometimes` over the variable `crashes`, as the model has it.
     pub struct SometimesOverCrashes {
@@ -601,7 +597,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverCrashes : Sometimes, i64);
+    rt::over_variable!(SometimesOverCrashes: Sometimes, i64);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -510,8 +510,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Node(slot, tip, voted, skipped) { Listen => listen }; refs said, certified,
-            late, wish
+            Node(slot, tip, voted, skipped) { Listen => listen }; refs(said, certified,
+            late, wish)
         );
     }
     pub use node::{Node, NodeParameters};
@@ -613,7 +613,7 @@ mod model {
                 Ok(Label::Read)
             }
         }
-        rt::archetype!(Reader(last) { Read => read }; refs certified, log);
+        rt::archetype!(Reader(last) { Read => read }; refs(certified, log));
     }
     pub use reader::{Reader, ReaderParameters};
 
@@ -679,10 +679,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        SignedLinkOverSaid : SignedLink, rt::Function < rt::Str, rt::Function < i64,
-        rt::Function < i64, Block > > >
-    );
+    rt::over_variable!(SignedLinkOverSaid: SignedLink, rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>);
 
     /// `Certified` over the variable `said`, as the model has it.
     pub struct CertifiedOverSaid {
@@ -723,10 +720,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        CertifiedOverSaid : Certified, rt::Function < rt::Str, rt::Function < i64,
-        rt::Function < i64, Block > > >
-    );
+    rt::over_variable!(CertifiedOverSaid: Certified, rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>);
 
     /// `Patience` over the variable `late`, as the model has it.
     pub struct PatienceOverLate {
@@ -761,7 +755,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(PatienceOverLate : Patience, rt::Function < i64, i64 >);
+    rt::over_variable!(PatienceOverLate: Patience, rt::Function<i64, i64>);
 
     /// `Wish` over the variable `wish`, as the model has it.
     pub struct WishOverWish {
@@ -791,7 +785,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWish : Wish, bool);
+    rt::over_variable!(WishOverWish: Wish, bool);
 
     /// `Delivery` over the variable `log`, as the model has it.
     pub struct DeliveryOverLog {
@@ -826,9 +820,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        DeliveryOverLog : Delivery, rt::Function < i64, rt::Seq < Entry > >
-    );
+    rt::over_variable!(DeliveryOverLog: Delivery, rt::Function<i64, rt::Seq<Entry>>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -475,8 +475,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Replica(applied, entries, sessions) { Serve => serve }; refs wish, answer,
-            ask, decided, crash
+            Replica(applied, entries, sessions) { Serve => serve }; refs(wish, answer,
+            ask, decided, crash)
         );
     }
     pub use replica::{Replica, ReplicaParameters};
@@ -554,7 +554,7 @@ mod model {
                 Ok(Label::Speak)
             }
         }
-        rt::archetype!(Consensus = "consensus" { Speak => speak }; refs agreement);
+        rt::archetype!(Consensus = "consensus" { Speak => speak }; refs(agreement));
     }
     pub use consensus::{Consensus, ConsensusParameters};
 
@@ -623,7 +623,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverClients : Wish, rt::Function < i64, Clients >);
+    rt::over_variable!(WishOverClients: Wish, rt::Function<i64, Clients>);
 
     /// `Answer` over the variable `clients`, as the model has it.
     pub struct AnswerOverClients {
@@ -667,7 +667,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnswerOverClients : Answer, rt::Function < i64, Clients >);
+    rt::over_variable!(AnswerOverClients: Answer, rt::Function<i64, Clients>);
 
     /// `Asked` over the variable `agreement`, as the model has it.
     pub struct AskedOverAgreement {
@@ -710,7 +710,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AskedOverAgreement : Asked, Said);
+    rt::over_variable!(AskedOverAgreement: Asked, Said);
 
     /// `Decided` over the variable `agreement`, as the model has it.
     pub struct DecidedOverAgreement {
@@ -740,7 +740,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(DecidedOverAgreement : Decided, Said);
+    rt::over_variable!(DecidedOverAgreement: Decided, Said);
 
     /// `Anytime` over the variable `crashes`, as the model has it.
     pub struct AnytimeOverCrashes {
@@ -770,7 +770,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(AnytimeOverCrashes : Anytime, bool);
+    rt::over_variable!(AnytimeOverCrashes: Anytime, bool);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

@@ -278,8 +278,8 @@ mod model {
             }
         }
         rt::archetype!(
-            Branch(payment) { Start => start, Serve => serve }, Start is local; refs
-            network, wish, crash, account, statement
+            Branch(payment) { Start => start, Serve => serve }, Start is local;
+            refs(network, wish, crash, account, statement)
         );
     }
     pub use branch::{Branch, BranchParameters};
@@ -329,10 +329,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(
-        DurableLinkOverNetwork : DurableLink, rt::Function < i64, rt::Function < i64,
-        rt::Seq < Message > > >
-    );
+    rt::over_variable!(DurableLinkOverNetwork: DurableLink, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
     /// `Wish` over the variable `wishes`, as the model has it.
     pub struct WishOverWishes {
@@ -375,7 +372,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes : Wish, i64);
+    rt::over_variable!(WishOverWishes: Wish, i64);
 
     /// `Sometimes` over the variable `crashes`, as the model has it.
     pub struct SometimesOverCrashes {
@@ -408,7 +405,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverCrashes : Sometimes, i64);
+    rt::over_variable!(SometimesOverCrashes: Sometimes, i64);
 
     /// `Told` over the variable `statements`, as the model has it.
     pub struct ToldOverStatements {
@@ -439,7 +436,7 @@ mod model {
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverStatements : Told, rt::Function < i64, Account >);
+    rt::over_variable!(ToldOverStatements: Told, rt::Function<i64, Account>);
 
     /// The global variables of the model, in memory.
     #[derive(Clone)]

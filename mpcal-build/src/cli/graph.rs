@@ -1,33 +1,79 @@
-//! The states of a small model and the steps between them, in the DOT language, which draws them.
+//! The states of a small model and the steps between them, in the DOT language, or as the picture that Graphviz makes of that.
 
+use std::collections::HashMap;
 use std::fmt::Write;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
 
-use mpcal_check::{Failure, Graph, Interpreted, System, Worker};
+use mpcal_check::{Interpreted, System, Worker};
 
 /// Nobody can read a graph with more states.
-pub(super) const MOST: u32 = 2_000;
+const MOST: usize = 2_000;
 
-/// A graph of all states: each with what it holds, each step with who takes which label. None if there are too many.
-pub(super) fn dot(system: &Interpreted) -> Result<Option<String>, Failure> {
-    let Some(graph) = Graph::unless(system, |states| states > MOST)? else { return Ok(None) };
-    let mut worker = system.worker().map_err(|error| Failure::Evaluation("the initial state".into(), error))?;
+/// A graph of all states: each with what it holds, each step with who takes which label. One in which something is wrong is red.
+pub(super) fn dot(system: &Interpreted) -> Result<String, String> {
+    let (mut worker, initial) = (system.worker().map_err(|e| e.0)?, system.initial().map_err(|e| e.0)?);
+    let mut states = States::default();
+    initial.chunks(system.width()).for_each(|row| _ = states.number(row));
+    let (initial_count, mut at) = (states.rows.len(), 0);
     let mut text = "digraph states {\n  node [shape=box, fontname=monospace]\n  edge [fontname=monospace]\n".to_owned();
-    for state in 0..graph.len() {
-        let row = graph.row(state);
-        let held: String = worker.components(row).iter().map(|held| quoted(&format!("{held}\n"))).collect();
-        let initial = if state < graph.initial() { ", penwidth=3" } else { "" };
-        let _ = writeln!(text, "  s{state} [label=\"{held}\"{initial}]");
-        for edge in graph.steps(state) {
-            let action = graph.action(&mut worker, state, *edge)?;
-            let (process, label) = worker.describe(row, action);
-            let _ = writeln!(text, "  s{state} -> s{} [label=\"{}\"]", edge.to, quoted(&format!("{process}: {label}")));
+    while let Some(row) = states.rows.get(at).cloned() {
+        if states.rows.len() > MOST {
+            return Err(format!("a graph of more than {MOST} states cannot be read"));
         }
+        let mut steps = Vec::new();
+        let failure = worker.steps(&row, &mut |action, next| steps.push((states.number(next), action))).err();
+        let lines = worker.components(&row).into_iter().map(|held| held.to_string());
+        let label: String = lines.chain(failure.as_ref().map(ToString::to_string)).map(|line| line + "\n").collect();
+        let width = if at < initial_count { ", penwidth=3" } else { "" };
+        let colour = if failure.is_some() { ", color=red, fontcolor=red" } else { "" };
+        let _ = writeln!(text, "  s{at} [label=\"{}\"{width}{colour}]", quoted(&label));
+        let mut edges: Vec<_> = steps.into_iter().map(|(to, action)| (to, worker.describe(&row, action))).collect();
+        edges.sort();
+        edges.dedup();
+        for (to, (process, label)) in edges.into_iter().filter(|(to, _)| *to != at) {
+            let _ = writeln!(text, "  s{at} -> s{to} [label=\"{}\"]", quoted(&format!("{process}: {label}")));
+        }
+        at += 1;
     }
-    text.push_str("}\n");
-    Ok(Some(text))
+    Ok(text + "}\n")
+}
+
+/// States, numbered as they are found.
+#[derive(Default)]
+struct States {
+    rows: Vec<Vec<u32>>,
+    numbers: HashMap<Vec<u32>, usize>,
+}
+
+impl States {
+    fn number(&mut self, row: &[u32]) -> usize {
+        *self.numbers.entry(row.to_vec()).or_insert_with(|| {
+            self.rows.push(row.to_vec());
+            self.rows.len() - 1
+        })
+    }
 }
 
 /// A text between quotes, its lines aligned to the left.
 fn quoted(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\l")
+}
+
+/// Writes a graph to a file: as a picture if its name ends in `.svg`, `.png` or `.pdf`, and otherwise as it is.
+pub(super) fn write(file: &Path, dot: &str) -> Result<(), String> {
+    let Some(format) = ["svg", "png", "pdf"].into_iter().find(|format| file.extension().is_some_and(|e| e == *format))
+    else {
+        return fs::write(file, dot).map_err(|error| error.to_string());
+    };
+    let source = tempfile::NamedTempFile::new().and_then(|source| fs::write(&source, dot).map(|()| source));
+    let source = source.map_err(|error| error.to_string())?;
+    let drawn = Command::new("dot").arg(format!("-T{format}")).arg(source.path()).output().map_err(|error| {
+        format!("a picture needs Graphviz, and `dot` cannot be run: {error}; a file whose name ends in `.dot` does not")
+    })?;
+    if !drawn.status.success() {
+        return Err(format!("`dot` has failed: {}", String::from_utf8_lossy(&drawn.stderr).trim_end()));
+    }
+    fs::write(file, drawn.stdout).map_err(|error| error.to_string())
 }

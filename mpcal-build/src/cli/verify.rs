@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use mpcal_check::{Interpreted, Keep, Limits, Progress, Report, Search, Spill, Verdict, Walks, Way};
+use mpcal_check::{Interpreted, Keep, Limits, Phase, Progress, Report, Search, Spill, Verdict, Walks, Way};
 use serde_json::json;
 
 use super::compiled::{self, Linked};
@@ -24,6 +24,7 @@ Examples:
   mpcal-build verify --max-time 1min lock.tla       as far as a minute takes it
   mpcal-build verify --memory 8GB lock.tla          with files for the states that do not fit
   mpcal-build verify --simulate lock.tla            random walks, where there are too many states
+  mpcal-build verify --graph lock.svg lock.tla      a picture of all states
   mpcal-build verify --itf trace.itf.json lock.tla  a counterexample for a viewer of traces
   mpcal-build verify --test tests/found.rs lock.tla a counterexample as a test of the generated code
   mpcal-build verify --checkpoint lock.states lock.tla           for hours: Ctrl-C ends it, and
@@ -49,7 +50,7 @@ pub(super) struct Verify {
     #[arg(long)]
     allow_deadlock: bool,
     /// Give up after this many distinct states.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", conflicts_with = "simulate")]
     max_states: Option<u64>,
     /// Give up after this time: a number of seconds, or with a unit, such as `5min`.
     #[arg(long, value_name = "TIME", value_parser = time)]
@@ -83,7 +84,8 @@ pub(super) struct Verify {
     /// the same.
     #[arg(long, value_name = "FILE")]
     test: Option<PathBuf>,
-    /// Write all states and the steps between them to a file in the DOT language; for small models.
+    /// Write all states of a small model and the steps between them to a file: in the DOT language, or with Graphviz as a picture if
+    /// its name ends in `.svg`, `.png` or `.pdf`.
     #[arg(long, value_name = "FILE", conflicts_with = "simulate")]
     graph: Option<PathBuf>,
     /// Take random walks instead of exploring every state.
@@ -173,11 +175,7 @@ impl Verify {
             let found = system.check(&search, &|progress| tell(progress, format)).map_err(|error| error.to_string());
             end_progress();
             let found = found?;
-            let dot = self.graph.as_ref().map(|_| match graph::dot(&system) {
-                Ok(Some(dot)) => Ok(dot),
-                Ok(None) => Err(format!("a graph of more than {} states cannot be read", graph::MOST)),
-                Err(failure) => Err(failure.to_string()),
-            });
+            let dot = self.graph.as_ref().map(|_| graph::dot(&system));
             Ok((outcome(&system, &found), found, dot))
         });
         let (outcome, found, dot) = found.map_err(refuse)?;
@@ -197,8 +195,8 @@ impl Verify {
             }
         }
         if let (Some(file), Some(dot)) = (&self.graph, dot) {
-            let refuse = |why: String| report::refuse(format, Some(file), &why, None);
-            std::fs::write(file, dot.map_err(refuse)?).map_err(|error| refuse(error.to_string()))?;
+            dot.and_then(|dot| graph::write(file, &dot))
+                .map_err(|why| report::refuse(format, Some(file), &why, None))?;
         }
         if let Some(error) = &found.unkept {
             return Err(refuse(format!("what is known could not be kept: {error}")));
@@ -270,11 +268,14 @@ fn outcome(system: &Interpreted, report: &Report) -> String {
     // What must happen at some time shows when every state is known.
     let is_open = |name: &&str| report.incomplete && system.properties().iter().any(|p| *p.name == **name);
     let (open, checked): (Vec<_>, Vec<_>) = system.asked().into_iter().partition(is_open);
-    let mut text = "no error was found".to_owned();
+    let (so_far, how) = if report.is_exhaustive() { ("", "checked") } else { (" so far", "partly checked") };
+    let mut text = format!("no error was found{so_far}");
     if checked.is_empty() && open.is_empty() {
         text += "; the configuration asks for no invariant and no property";
     }
-    for (what, names) in [("checked", checked), ("not checked", open)] {
+    let skipped: Vec<_> = system.skipped_assumptions().iter().map(|place| format!("the ASSUME at {place}")).collect();
+    let open = open.into_iter().chain(skipped.iter().map(String::as_str)).collect();
+    for (what, names) in [(how, checked), ("not checked", open)] {
         if !names.is_empty() {
             text += &format!("; {what}: {}", names.join(", "));
         }
@@ -295,11 +296,11 @@ static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 /// Says how far it is: an object for a program, on a terminal a line that changes, elsewhere one each minute.
 fn tell(progress: Progress, format: MessageFormat) {
     static MINUTES: AtomicU64 = AtomicU64::new(0);
-    let Progress { generated, distinct, depth, left, elapsed } = progress;
+    let Progress { phase, generated, distinct, depth, left, elapsed } = progress;
     if format == MessageFormat::Json {
-        let seconds = elapsed.as_secs_f64();
+        let (phase, seconds) = (format!("{phase:?}").to_lowercase(), elapsed.as_secs_f64());
         let progress = json!({
-            "generated": generated, "distinct": distinct, "depth": depth, "left": left, "seconds": seconds,
+            "phase": phase, "generated": generated, "distinct": distinct, "depth": depth, "left": left, "seconds": seconds,
         });
         let _ = writeln!(io::stderr(), "{}", json!({ "progress": progress }));
         return;
@@ -308,11 +309,15 @@ fn tell(progress: Progress, format: MessageFormat) {
     let (before, after) = if is_terminal { ("\r\x1b[K", "") } else { ("", "\n") };
     if is_terminal || MINUTES.swap(minutes, Ordering::Relaxed) < minutes {
         let rate = distinct as f64 / elapsed.as_secs_f64().max(0.001);
+        let line = match phase {
+            Phase::States => {
+                format!("{generated} states generated, {distinct} distinct, {rate:.0} a second; {left} left at depth {depth}")
+            }
+            Phase::Walks => format!("{generated} states on walks; {left} walks left"),
+            Phase::Behaviours => format!("{distinct} distinct states; for the properties, {left} are left to look at"),
+        };
         // Nobody reads it where it cannot be written.
-        let _ = write!(
-            io::stderr(),
-            "{before}{generated} states generated, {distinct} distinct, {rate:.0} a second; {left} left at depth {depth}{after}"
-        );
+        let _ = write!(io::stderr(), "{before}{line}{after}");
     }
 }
 
@@ -347,7 +352,7 @@ fn as_json(report: &Report) -> serde_json::Value {
         "generated": report.generated,
         "distinct": report.distinct,
         "depth": report.depth,
-        "complete": !report.incomplete,
+        "complete": report.is_exhaustive(),
         "seconds": report.elapsed.as_secs_f64(),
         "taken": report.taken,
         "never_taken": report.never_taken().collect::<Vec<_>>(),

@@ -171,8 +171,10 @@ impl Progress {
         let (seconds, start, end) = if self.is_terminal { (1, "\r", " ") } else { (60, "", "\n") };
         if self.last.elapsed().as_secs() >= seconds {
             (self.last, self.has_told) = (Instant::now(), self.is_terminal);
+            let goal =
+                if faults == 0 { format!("{seeds} seeds") } else { format!("{seeds} seeds and {faults} faults") };
             // A terminal that is gone does not matter.
-            let _ = write!(io::stderr(), "{start}of {seeds} seeds and {faults} faults: {checked}{end}");
+            let _ = write!(io::stderr(), "{start}of {goal}: {checked}{end}");
         }
     }
 }

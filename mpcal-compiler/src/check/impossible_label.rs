@@ -14,8 +14,8 @@ pub fn warn_impossible_labels(model: &Model, names: &Names, out: &mut Diagnostic
     else {
         return;
     };
-    let labels = || names.labels.iter().chain(names.copies.iter().map(|copy| &copy.labels)).flatten();
-    let possible: BTreeSet<&str> = labels().map(|(_, translated)| &**translated).chain(["Done", "Error"]).collect();
+    let possible: BTreeSet<&str> =
+        names.all_labels().map(|(_, translated)| &**translated).chain(["Done", "Error"]).collect();
     let mut check = |e: &Expr| {
         for string in compared_with(pc, e).into_iter().flat_map(|other| strings(model, other)) {
             let ExprKind::Str(text) = &string.kind else { continue };
@@ -23,7 +23,8 @@ pub fn warn_impossible_labels(model: &Model, names: &Names, out: &mut Diagnostic
                 continue;
             }
             let warning = Diagnostic::warning("impossible-label", string.span, format!("`pc` is never \"{text}\""));
-            let renamed = labels().filter(|(label, _)| *label == text).map(|(_, translated)| &**translated).min();
+            let renamed =
+                names.all_labels().filter(|(label, _)| *label == text).map(|(_, translated)| &**translated).min();
             out.push(match renamed {
                 Some(name) => warning
                     .because(format!("the translation calls this label `{name}`, because its own name is taken"))

@@ -6,6 +6,7 @@ use super::claims::Predicate;
 use super::evaluate::{from_runtime, Eval, Fault, Run};
 use super::program::{Frame, Pc, Place, Process, Program, State};
 use crate::resolved::{Expr, ExprKind, Initial, Observation, Observed, VariableId};
+use crate::source::Span;
 
 /// A state that is judged.
 #[derive(Debug, Default)]
@@ -54,26 +55,25 @@ pub enum Part {
 }
 
 impl Program {
-    /// Evaluates the assumptions; the first that is false.
+    /// Evaluates the assumptions, and gives the places of those that only TLC can.
     ///
     /// # Errors
-    /// If one cannot be evaluated.
-    pub fn false_assumption(&self) -> Result<Option<Fault>, Fault> {
-        let nothing = Seen::default();
+    /// If one is false, or one of the model itself has no value.
+    pub fn check_assumptions(&self) -> Result<Vec<Span>, Fault> {
+        let (nothing, mut skipped) = (Seen::default(), Vec::new());
         let run = Run::of_states(self, &nothing, None);
-        for assume in &self.model.assumes {
-            // What nothing but TLC can evaluate is for TLC.
-            if !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) && !run.truth(assume)? {
-                return Ok(Some(Fault::at("this assumption is false", assume.span)));
+        let own = self.model.assumes.iter().map(|assume| (assume, true));
+        for (assume, is_own) in own.chain(self.model.extended_assumes.iter().map(|assume| (assume, false))) {
+            match run.truth(assume) {
+                Ok(true) => {}
+                Ok(false) => return Err(Fault::at("this assumption is false", assume.span)),
+                Err(fault) if is_own && !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) => {
+                    return Err(fault)
+                }
+                Err(_) => skipped.push(assume.span),
             }
         }
-        // So is what other modules assume, where it cannot be evaluated here.
-        for assume in &self.model.extended_assumes {
-            if run.truth(assume) == Ok(false) {
-                return Ok(Some(Fault::at("this assumption is false", assume.span)));
-            }
-        }
-        Ok(None)
+        Ok(skipped)
     }
 
     /// Whether a predicate is true of a state.

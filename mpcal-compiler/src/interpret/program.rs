@@ -295,8 +295,9 @@ impl Program {
     /// Every initial state: `x \in S` starts anywhere in `S`.
     ///
     /// # Errors
-    /// If an initial value cannot be evaluated.
+    /// If an initial value cannot be evaluated, or two processes have one identifier: the translation would give them one `pc`.
     pub fn initial(&self) -> Result<Vec<State>, Fault> {
+        let mut owners = BTreeMap::new();
         let mut states = vec![State { globals: Vec::new(), processes: Vec::new() }];
         for global in &self.model.globals {
             let initial = &self.model.variable(*global).initial;
@@ -311,6 +312,11 @@ impl Program {
                 Initial::None => vec![Value::DEFAULT_INIT],
             };
             for id in ids {
+                if let Some(other) = owners.insert(id.clone(), process.name) {
+                    return Err(
+                        format!("the processes {other} and {} have the same identifier, {id}", process.name).into()
+                    );
+                }
                 states = self.start(states, of, &id)?;
             }
         }

@@ -30,6 +30,13 @@ pub struct Names {
     pub copies: Vec<Copy>,
 }
 
+impl Names {
+    /// Each label of the model, with one that the translation has for it.
+    pub(crate) fn all_labels(&self) -> impl Iterator<Item = (&Symbol, &Symbol)> {
+        self.labels.iter().chain(self.copies.iter().map(|copy| &copy.labels)).flatten()
+    }
+}
+
 /// A procedure as it is copied for some callers.
 #[derive(Clone, Debug)]
 pub struct Copy {

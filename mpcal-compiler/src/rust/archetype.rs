@@ -284,7 +284,7 @@ impl Emitter<'_> {
         let calls = (!scope.instances.is_empty()).then(|| quote!(; calls { #(#frames),* }));
         let refs = self.model.archetypes[n].parameters.iter().filter(|p| self.is_ref(**p));
         let refs: Vec<_> = refs.map(|p| self.resource_name(*p)).collect();
-        let refs = (!refs.is_empty()).then(|| quote!(; refs #(#refs),*));
+        let refs = (!refs.is_empty()).then(|| quote!(; refs(#(#refs),*)));
         quote!(rt::archetype!(#name #spelling #held { #(#labels),* } #(, #local is local)* #refs #strong #unfair #calls);)
     }
 

@@ -1,7 +1,7 @@
 //! What generated archetypes, and the variables they run over, have in common.
 
 /// What a driver runs: `rt::archetype!(Server(message) { Serve => serve, SendAll = "sendAll" => send_all }, Serve is local;
-/// refs network; strong Serve; unfair SendAll; calls { Ask = "ask" { who } });`, with its variables, and a text where the model does not
+/// refs(network); strong Serve; unfair SendAll; calls { Ask = "ask" { who } });`, with its variables, and a text where the model does not
 /// spell a name as Rust does. Labels that are strong or unfair are so whatever the process is; `calls` has its procedures.
 #[doc(hidden)]
 #[macro_export]
@@ -10,7 +10,7 @@ macro_rules! __archetype {
     (@spelt $name:ident $text:literal) => { $text };
     ($name:ident $(= $text:literal)? $(($($variable:ident $(= $variable_text:literal)?),*))? {
         $($label:ident $(= $label_text:literal)? => $function:ident),*
-    } $(, $local:ident is local)* $(; refs $($resource:ident),+)?
+    } $(, $local:ident is local)* $(; refs($($resource:ident),+))?
     $(; strong $($strong:ident),+)? $(; unfair $($unfair:ident),+)?
     $(; calls { $($frame:ident $(= $frame_text:literal)? { $($own:ident $(= $own_text:literal)?),* }),* })?) => {
         impl Label {

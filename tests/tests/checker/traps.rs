@@ -1,0 +1,110 @@
+//! What checkers are known to get wrong, each on the smallest model that shows it. Where TLC is at hand, it has the same verdicts.
+
+use std::fs;
+use std::process::Command;
+
+use mpcal_tests::{text, Tools};
+
+/// A directory with a module of a block and definitions, and a configuration.
+pub fn module(block: &str, definitions: &str, config: &str) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let markers = "\\* BEGIN TRANSLATION\n\\* END TRANSLATION";
+    let model = format!(
+        "---- MODULE m ----\nEXTENDS Integers, Sequences\n(* --mpcal M {{ {block} }} *)\n{markers}\n{definitions}\n====\n"
+    );
+    fs::write(directory.path().join("m.tla"), model).expect("it can be written");
+    fs::write(directory.path().join("m.cfg"), format!("{config}\n")).expect("it can be written");
+    directory
+}
+
+/// The exit code of `mpcal-build` for that module, and what it says.
+pub fn mpcal(directory: &tempfile::TempDir, arguments: &str) -> (Option<i32>, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let output = command.args(arguments.split(' ')).arg("m.tla").current_dir(directory).output();
+    let output = output.expect("the command runs");
+    (output.status.code(), text(&output))
+}
+
+/// Whether a property holds of a specification, which may be `Spec`.
+#[track_caller]
+fn holds(block: &str, specification: &str, property: &str) -> bool {
+    let definitions = format!("S == {specification}\nP == {property}");
+    let directory = module(block, &definitions, "SPECIFICATION S\nPROPERTY P");
+    let (code, said) = mpcal(&directory, "verify --allow-deadlock");
+    assert!(code == Some(0) || said.contains("P is violated"), "{said}");
+    if let Some(tools) = Tools::find("traps") {
+        assert_eq!(mpcal(&directory, "tla").0, Some(0));
+        let by_tlc = tools.check(directory.path(), "m.tla", "m.cfg");
+        let expected = if code == Some(0) { "No error has been found" } else { " violated" };
+        assert!(by_tlc.contains(expected), "{said}\n{by_tlc}");
+    }
+    code == Some(0)
+}
+
+#[test]
+fn a_behaviour_may_stutter_unless_fairness_forbids_it() {
+    assert!(!holds("variable x = 0; process (p = 1) { a: x := 1; }", "Spec", "<>(x = 1)"));
+    assert!(holds("variable x = 0; fair process (p = 1) { a: x := 1; }", "Spec", "<>(x = 1)"));
+}
+
+/// The three values of `x` are one component, in which `q` can take a step again and again. On the cycle of 0 and 1 it never can.
+#[test]
+fn fairness_is_judged_on_the_cycle_and_not_on_its_component() {
+    let block = |step: &str| {
+        format!(
+            "variables x = 0, done = FALSE; fair process (p = 1) {{ a: while (TRUE) {{ {step} }} }}
+            fair+ process (q = 2) {{ b: await x = 2; done := TRUE; }}"
+        )
+    };
+    assert!(!holds(&block("with (y \\in 0..2 \\ {x}) { x := y; }"), "Spec", "<>done"));
+    assert!(holds(&block("x := (x + 1) % 3;"), "Spec", "<>done"));
+}
+
+#[test]
+fn quantified_fairness_is_fair_to_each_process() {
+    let block =
+        "variable x = [i \\in 1..2 |-> 0]; process (p \\in 1..2) { a: while (TRUE) { x[self] := 1 - x[self]; } }";
+    assert!(holds(block, "Spec /\\ \\A self \\in 1..2 : WF_vars(p(self))", "[]<>(x[2] = 1)"));
+    assert!(!holds(block, "Spec /\\ WF_vars(Next)", "[]<>(x[2] = 1)"));
+}
+
+#[test]
+fn again_and_again_is_not_from_some_time_on() {
+    let block = "variable x = 0; fair process (p = 1) { a: while (TRUE) { x := 1 - x; } }";
+    assert!(holds(block, "Spec", "[]<>(x = 1)"));
+    assert!(!holds(block, "Spec", "<>[](x = 1)"));
+}
+
+#[test]
+fn a_sequence_is_the_function_on_its_indices() {
+    let block = "variable x = <<>>; process (p = 1) { a: either { x := [i \\in 1..2 |-> i]; } or { x := <<1, 2>>; } }";
+    assert!(mpcal(&module(block, "", ""), "verify").1.contains(" 2 distinct"));
+    assert!(!holds(&block.replace("<<1, 2>>", "<<>>"), "Spec", "[](x # <<1, 2>>)"));
+}
+
+/// Each of these was once said to be fine.
+#[test]
+fn what_tlc_would_read_differently_is_refused() {
+    let one = "variable x = 0; process (p = 1) { a: x := 1; }";
+    for (block, config, expected) in [
+        ("process (p \\in 1..2) { a: skip; } process (q \\in 2..3) { b: skip; }", "", "have the same identifier, 2"),
+        ("process (p = 1) variable y \\in {}; { a: skip; }", "", "has no initial state"),
+        (one, "INVARIANT \"P\"", "the configuration cannot be read"),
+        (one, "CONSTANT Terminating = FALSE", "`Terminating` is defined by the translation"),
+        (one, "CONSTANT a = FALSE", "`a` is defined by the translation"),
+    ] {
+        let (code, said) = mpcal(&module(block, "P == FALSE", config), "verify");
+        assert!(code == Some(1) && said.contains(expected), "{expected}: {said}");
+    }
+}
+
+#[test]
+fn an_assumption_that_is_not_evaluated_is_named() {
+    let directory = module("process (p = 1) { a: skip; }", "ASSUME ProcSet = {}", "");
+    let model = fs::read_to_string(directory.path().join("m.tla")).expect("it was written");
+    fs::write(directory.path().join("m.tla"), model.replace("Sequences", "other")).expect("it can be written");
+    let other = "---- MODULE other ----\nEXTENDS Sequences\nASSUME Head(<<>>) = 2\n====\n";
+    fs::write(directory.path().join("other.tla"), other).expect("it can be written");
+    let (_, said) = mpcal(&directory, "verify");
+    assert!(said.contains("not checked: the ASSUME at m.tla:6, the ASSUME at other.tla:3"), "{said}");
+}
