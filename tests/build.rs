@@ -76,8 +76,9 @@ fn liveness() {
     write("liveness.rs", &module("turns"));
 }
 
-/// Compiles the model whose invariants a simulation evaluates.
+/// Compiles the models whose steps a simulation looks at.
 fn observed() {
+    mpcal_build::build("fixtures/observed/polling.tla");
     mpcal_build::build("fixtures/observed/relay.tla");
 }
 

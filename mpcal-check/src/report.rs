@@ -21,6 +21,8 @@ pub struct Report {
     pub depth: u64,
     /// Whether a limit was reached.
     pub incomplete: bool,
+    /// Whether it took random walks.
+    pub is_by_walks: bool,
     /// How often each label was taken, by archetype; 0 for those that never were.
     pub taken: Vec<(String, String, u64)>,
     /// Why nothing happens in the last state of a counterexample, if that is the end: what each process waits for, or that
@@ -79,7 +81,7 @@ impl Report {
     /// Whether every state was looked at, unless something is wrong: no limit was reached, and the search was not by walks.
     #[must_use]
     pub fn is_exhaustive(&self) -> bool {
-        !self.incomplete && self.distinct > 0
+        !self.incomplete && !self.is_by_walks
     }
 
     /// The labels that no step was taken at, with their archetypes.
@@ -124,13 +126,13 @@ impl fmt::Display for Report {
         }
         self.standstill.iter().try_for_each(|why| writeln!(f, "   {why}"))?;
         let Self { generated, distinct, depth, elapsed, .. } = self;
-        match distinct {
-            // Walks do not tell one state from another.
-            0 => write!(f, "{generated} states on walks of up to {depth}, in {elapsed:.1?}")?,
-            _ => write!(f, "{generated} states generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?,
-        }
-        if self.incomplete {
-            write!(f, "; a limit was reached, not every state was looked at")?;
+        if self.is_by_walks {
+            write!(f, "{generated} states on walks of up to {depth}, in {elapsed:.1?}")?;
+        } else {
+            write!(f, "{generated} states generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?;
+            if self.incomplete {
+                write!(f, "; a limit was reached, not every state was looked at")?;
+            }
         }
         let mut never = self.never_taken().peekable();
         if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() {

@@ -168,6 +168,7 @@ where
         distinct: found.distinct,
         depth: found.depth,
         incomplete,
+        is_by_walks: matches!(way, Way::Walks(_)),
         taken: found.taken,
         standstill,
         unkept: found.unkept,

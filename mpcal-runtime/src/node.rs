@@ -198,9 +198,9 @@ impl Node {
         mut make: impl FnMut() -> Result<A, EvalError> + Send + 'static,
     ) -> Result<(), EvalError> {
         let stop = self.stop.clone();
-        let mut archetype = make()?;
+        let mut driver = Driver::new(make()?);
         if stop.is_stopped() {
-            let error = Driver::new(archetype).never_runs();
+            let error = driver.never_runs();
             self.start(Box::pin(async { Err(error) }));
             return Ok(());
         }
@@ -209,8 +209,6 @@ impl Node {
             let mut total = Counters::default();
             let mut failures: VecDeque<Instant> = VecDeque::new();
             loop {
-                let name = archetype.name();
-                let mut driver = Driver::new(archetype);
                 if let Some(log) = &steps {
                     driver.record(log);
                 }
@@ -223,13 +221,13 @@ impl Node {
                 }
                 failures.push_back(host::now());
                 tracing::warn!(%error, "started anew");
-                measure::restarted(name);
+                measure::restarted(driver.archetype().name());
                 tokio::select! {
                     biased;
                     () = stop.stopped() => return Ok(total),
                     () = host::sleep(restarts.pause) => {}
                 }
-                archetype = make()?;
+                driver = Driver::new(make()?);
             }
         }));
         Ok(())

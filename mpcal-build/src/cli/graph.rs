@@ -6,13 +6,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use mpcal_check::{Interpreted, System, Worker};
+use mpcal_check::{Interpreted, Standing, System, Worker};
 
 /// Nobody can read a graph with more states.
 const MOST: usize = 2_000;
 
 /// A graph of all states: each with what it holds, each step with who takes which label. One in which something is wrong is red.
-pub(super) fn dot(system: &Interpreted) -> Result<String, String> {
+pub(super) fn dot(system: &Interpreted, checks_deadlock: bool) -> Result<String, String> {
     let (mut worker, initial) = (system.worker().map_err(|e| e.0)?, system.initial().map_err(|e| e.0)?);
     let mut states = States::default();
     initial.chunks(system.width()).for_each(|row| _ = states.number(row));
@@ -23,9 +23,12 @@ pub(super) fn dot(system: &Interpreted) -> Result<String, String> {
             return Err(format!("a graph of more than {MOST} states cannot be read"));
         }
         let mut steps = Vec::new();
-        let failure = worker.steps(&row, &mut |action, next| steps.push((states.number(next), action))).err();
+        let failure = match worker.steps(&row, &mut |action, next| steps.push((states.number(next), action))) {
+            Ok(Standing::Goes) if steps.is_empty() && checks_deadlock => Some("deadlock".to_owned()),
+            standing => standing.err().map(|failure| failure.to_string()),
+        };
         let lines = worker.components(&row).into_iter().map(|held| held.to_string());
-        let label: String = lines.chain(failure.as_ref().map(ToString::to_string)).map(|line| line + "\n").collect();
+        let label: String = lines.chain(failure.clone()).map(|line| line + "\n").collect();
         let width = if at < initial_count { ", penwidth=3" } else { "" };
         let colour = if failure.is_some() { ", color=red, fontcolor=red" } else { "" };
         let _ = writeln!(text, "  s{at} [label=\"{}\"{width}{colour}]", quoted(&label));
@@ -70,7 +73,7 @@ pub(super) fn write(file: &Path, dot: &str) -> Result<(), String> {
     let source = tempfile::NamedTempFile::new().and_then(|source| fs::write(&source, dot).map(|()| source));
     let source = source.map_err(|error| error.to_string())?;
     let drawn = Command::new("dot").arg(format!("-T{format}")).arg(source.path()).output().map_err(|error| {
-        format!("a picture needs Graphviz, and `dot` cannot be run: {error}; a file whose name ends in `.dot` does not")
+        format!("a picture needs Graphviz, but `dot` cannot be run: {error}; install it, or write a `.dot` file")
     })?;
     if !drawn.status.success() {
         return Err(format!("`dot` has failed: {}", String::from_utf8_lossy(&drawn.stderr).trim_end()));

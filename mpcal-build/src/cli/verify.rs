@@ -175,13 +175,13 @@ impl Verify {
             let found = system.check(&search, &|progress| tell(progress, format)).map_err(|error| error.to_string());
             end_progress();
             let found = found?;
-            let dot = self.graph.as_ref().map(|_| graph::dot(&system));
-            Ok((outcome(&system, &found), found, dot))
+            let dot = self.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+            Ok((outcome(&system, &found), not_checked(&system, &found), found, dot))
         });
-        let (outcome, found, dot) = found.map_err(refuse)?;
+        let (outcome, not_checked, found, dot) = found.map_err(refuse)?;
         match format {
             MessageFormat::Human => print(&format!("{found}\n{outcome}{}", self.summary(&found)), format)?,
-            MessageFormat::Json => print(&format!("{}\n", as_json(&found)), format)?,
+            MessageFormat::Json => print(&format!("{}\n", as_json(&found, &not_checked)), format)?,
         }
         // What was found is shown even if this cannot be written.
         if let (Some(file), Some(trace)) = (&self.itf, itf::trace(&self.file.display().to_string(), &found)) {
@@ -265,22 +265,27 @@ fn outcome(system: &Interpreted, report: &Report) -> String {
         }
         Verdict::Violated(..) | Verdict::Unmet(..) => return String::new(),
     }
-    // What must happen at some time shows when every state is known.
-    let is_open = |name: &&str| report.incomplete && system.properties().iter().any(|p| *p.name == **name);
-    let (open, checked): (Vec<_>, Vec<_>) = system.asked().into_iter().partition(is_open);
+    let open = not_checked(system, report);
+    let checked: Vec<_> = system.asked().into_iter().map(str::to_owned).filter(|name| !open.contains(name)).collect();
     let (so_far, how) = if report.is_exhaustive() { ("", "checked") } else { (" so far", "partly checked") };
     let mut text = format!("no error was found{so_far}");
-    if checked.is_empty() && open.is_empty() {
+    if system.asked().is_empty() {
         text += "; the configuration asks for no invariant and no property";
     }
-    let skipped: Vec<_> = system.skipped_assumptions().iter().map(|place| format!("the ASSUME at {place}")).collect();
-    let open = open.into_iter().chain(skipped.iter().map(String::as_str)).collect();
     for (what, names) in [(how, checked), ("not checked", open)] {
         if !names.is_empty() {
             text += &format!("; {what}: {}", names.join(", "));
         }
     }
     text + "\n"
+}
+
+/// What was asked, and not looked at.
+fn not_checked(system: &Interpreted, report: &Report) -> Vec<String> {
+    // What must happen at some time shows when every state is known.
+    let is_open = |name: &&str| report.incomplete && system.properties().iter().any(|p| *p.name == **name);
+    let assumptions = system.skipped_assumptions().iter().map(|place| format!("the ASSUME at {place}"));
+    system.asked().into_iter().filter(is_open).map(str::to_owned).chain(assumptions).collect()
 }
 
 fn time(text: &str) -> Result<Duration, humantime::DurationError> {
@@ -327,7 +332,7 @@ fn end_progress() {
     }
 }
 
-fn as_json(report: &Report) -> serde_json::Value {
+fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
     let states = |states: &[mpcal_check::State]| {
         let state = |state: &mpcal_check::State| {
             let step = state.step.as_ref().map(|(process, label)| json!({ "process": process, "label": label }));
@@ -353,6 +358,7 @@ fn as_json(report: &Report) -> serde_json::Value {
         "distinct": report.distinct,
         "depth": report.depth,
         "complete": report.is_exhaustive(),
+        "not_checked": not_checked,
         "seconds": report.elapsed.as_secs_f64(),
         "taken": report.taken,
         "never_taken": report.never_taken().collect::<Vec<_>>(),

@@ -3,7 +3,7 @@
 //! In: each archetype when it starts and after each of its steps. Together they make a state of the model, in which a node keeps what it
 //! had until its next step, dead or alive: to the others it might just as well be slow.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
@@ -40,7 +40,8 @@ struct Observer {
     state: State,
     /// The processes that were started, each with its node and what it had then, until that node takes a step.
     starting: BTreeMap<usize, (String, Inspection)>,
-    started: BTreeSet<usize>,
+    /// The node of each process that was ever started.
+    nodes: BTreeMap<usize, String>,
     /// The node that has each global variable, or each entry of one.
     holders: BTreeMap<(usize, Option<Value>), String>,
     /// The variables whose values are not known, each with the reason.
@@ -111,7 +112,7 @@ impl Observer {
             shared,
             state,
             starting: BTreeMap::new(),
-            started: BTreeSet::new(),
+            nodes: BTreeMap::new(),
             holders: BTreeMap::new(),
             hidden,
             looked_at: BTreeMap::new(),
@@ -244,7 +245,9 @@ impl Observe for Observer {
                 self.hidden.entry(Variable::behind(&parameter, n)).or_insert(why);
             }
         }
-        self.started.insert(n);
+        if let Some(other) = self.nodes.insert(n, node.to_owned()).filter(|other| other != node) {
+            return Err(Failure::Unchecked(format!("{other} and {node} both run {}", shared.name(&shared.first[n]))));
+        }
         self.starting.insert(n, (node.to_owned(), archetype.clone()));
         Ok(())
     }
@@ -266,11 +269,16 @@ impl Observe for Observer {
             return Err(Failure::Unchecked(format!("no process of {} has taken a step", self.shared.program.name())));
         }
         self.looked_at.iter().try_for_each(|(variable, test)| {
-            let is_held = match *variable {
-                Variable::Global(at) => self.holders.keys().any(|(held, _)| *held == at),
-                Variable::Of(n, _) => self.started.contains(&n),
+            let is_held = |at, entry| self.holders.contains_key(&(at, entry));
+            let has_entries =
+                |at| function(&self.state.globals[at]).is_some_and(|all| all.keys().all(|key| is_held(at, Some(key))));
+            let why = match *variable {
+                _ if let Some(why) = self.hidden.get(variable) => Some(&**why),
+                Variable::Global(at) => {
+                    (!is_held(at, None) && !has_entries(at)).then_some("the nodes do not have all of")
+                }
+                Variable::Of(n, _) => (!self.nodes.contains_key(&n)).then_some("no node has"),
             };
-            let why = self.hidden.get(variable).map(String::as_str).or((!is_held).then_some("no node has"));
             why.map_or(Ok(()), |why| Err(self.unchecked(*test, *variable, why)))
         })
     }

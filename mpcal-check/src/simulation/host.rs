@@ -134,6 +134,7 @@ impl Host for Life {
     }
 
     fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
+        self.world.count_step(self.node, inspect);
         self.world.observe(inspect, |observer, archetype| observer.step(self.world.name(self.node), archetype));
         self.world.look();
     }

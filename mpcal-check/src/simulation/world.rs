@@ -47,6 +47,9 @@ pub(super) struct Checks {
 /// How long it takes until a process that has failed because of its disk is started again.
 const RESTART: Duration = Duration::from_secs(1);
 
+/// Steps take no time, so after this many at one instant an archetype is taken to wait for something in a loop, and time to stand still.
+const MAX_STEPS_AT_ONCE: u32 = 1_000_000;
+
 /// A world. Clones are the same one.
 #[derive(Clone)]
 pub struct World(Arc<Shared>);
@@ -56,6 +59,8 @@ struct Shared {
     /// Whether everything is well, for good.
     is_calm: AtomicBool,
     calmed: Notify,
+    /// When the last step was taken, and how many were then.
+    steps: Mutex<(Instant, u32)>,
     chance: Mutex<Chance>,
     nodes: Vec<Node>,
     network: Network,
@@ -104,6 +109,7 @@ impl World {
             start: Instant::now(),
             is_calm: AtomicBool::new(false),
             calmed: Notify::new(),
+            steps: Mutex::new((Instant::now(), 0)),
             chance: Mutex::new(chance),
             nodes,
             network: Network::default(),
@@ -246,6 +252,17 @@ impl World {
             if let Err(message) = caught(holds).flatten() {
                 self.fail(Failure::Invariant(name.clone(), message));
             }
+        }
+    }
+
+    /// Counts a step of an archetype.
+    pub(super) fn count_step(&self, node: NodeId, inspect: &dyn Fn() -> Inspection) {
+        let (now, mut steps) = (Instant::now(), self.0.steps.lock());
+        *steps = (now, if steps.0 == now { steps.1.saturating_add(1) } else { 1 });
+        if steps.1 == MAX_STEPS_AT_ONCE {
+            let Inspection { name, process, label, .. } = inspect();
+            let why = format!("{name}({process}) keeps taking steps at {label}, so time cannot pass: wait with `await`, not in a loop");
+            self.fail(Failure::Node(self.name(node).to_owned(), why));
         }
     }
 

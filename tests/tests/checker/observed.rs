@@ -130,7 +130,9 @@ fn what_cannot_be_judged_does_not_pass() {
         ("Quiet", apart, Binding::Own, "Quiet looks at rung, which is behind a mapping macro"),
         ("InStep", apart, Binding::Opaque, "which is bound, as `finished`, to a resource without"),
         ("InStep", apart, Binding::Copies, "both have: bind each entry on one node only"),
-        ("InStep", &[&[1]], Binding::Own, "of Worker(2), which no node has"),
+        ("InStep", &[&[1]], Binding::Own, "looks at started, which the nodes do not have all of"),
+        ("NeverAllDone", &[&[1]], Binding::Own, "pc of Worker(2), which no node has"),
+        ("NeverAllDone", &[&[1], &[1]], Binding::Own, "both run Worker(1)"),
         ("InStep", &[&[3]], Binding::Own, "the model has no process Worker(3)"),
         ("InStep", &[&[]], Binding::Own, "no process of Relay has taken a step"),
         ("Divides", apart, Binding::Own, "Divides cannot be evaluated"),
@@ -162,4 +164,21 @@ fn an_invariant_in_rust_is_evaluated_after_each_step() {
     simulation.invariant("never two", move || if finished.load() == 2 { Err("it is".to_owned()) } else { Ok(()) });
     let run = simulation.faults(Faults::none()).run(|_| std::future::pending::<Result<(), String>>());
     assert_eq!(run.outcome, Err(Failure::Invariant("never two".to_owned(), "it is".to_owned())));
+}
+
+mod polling {
+    mpcal_runtime::include_model!("polling");
+}
+
+#[test]
+fn an_archetype_that_waits_in_a_loop_is_named() {
+    let mut simulation = Simulation::new(1);
+    simulation.faults(Faults::none()).node("n1", || async {
+        let (constants, mut node) = (Arc::new(polling::Constants::checked()), Node::new());
+        node.spawn(polling::Poller::new(1, &constants, polling::PollerParameters { flag: Shared::new(false) })?);
+        node.join().await.map(drop)
+    });
+    let outcome = simulation.run(|_| std::future::pending::<Result<(), String>>()).outcome;
+    let said = "Poller(1) keeps taking steps at poll";
+    assert!(matches!(&outcome, Err(Failure::Node(_, why)) if why.starts_with(said)), "{outcome:?}");
 }

@@ -58,6 +58,16 @@ fn each_search_tells_how_far_it_is() {
 }
 
 #[test]
+fn a_deadlock_is_red_unless_it_is_allowed() {
+    let directory = module("process (p = 1) { a: await FALSE; }", "", "");
+    for (how, is_red) in [("verify --graph m.dot", true), ("verify --allow-deadlock --graph m.dot", false)] {
+        mpcal(&directory, how);
+        let dot = fs::read_to_string(directory.path().join("m.dot")).expect("it was written");
+        assert_eq!(dot.contains("color=red"), is_red, "{dot}");
+    }
+}
+
+#[test]
 fn a_graph_has_each_state_and_step_and_shows_what_is_wrong() {
     let directory = module(COUNTS, "P == x < 2", "INVARIANT P");
     assert_eq!(mpcal(&directory, "verify --graph m.dot").0, Some(1));

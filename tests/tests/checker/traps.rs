@@ -107,4 +107,6 @@ fn an_assumption_that_is_not_evaluated_is_named() {
     fs::write(directory.path().join("other.tla"), other).expect("it can be written");
     let (_, said) = mpcal(&directory, "verify");
     assert!(said.contains("not checked: the ASSUME at m.tla:6, the ASSUME at other.tla:3"), "{said}");
+    let (_, said) = mpcal(&directory, "verify --message-format json");
+    assert!(said.contains("\"not_checked\":[\"the ASSUME at m.tla:6\""), "{said}");
 }
