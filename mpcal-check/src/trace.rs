@@ -130,6 +130,10 @@ pub fn explain(
     let open: Vec<bool> = model.globals().map(|global| open.iter().any(|name| name == global)).collect();
     let mut found: Option<Verdict> = None;
     for manner in MANNERS {
+        // It is a last resort, for when the others have given up.
+        if manner.sends_late && !matches!(found, Some(Verdict::Open(_))) {
+            break;
+        }
         let verdict = Search::new(model, recording, &open, manner, behaviour)?.run(most, tell)?;
         match verdict.frontier() {
             None => return Ok(verdict),

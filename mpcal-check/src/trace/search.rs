@@ -18,10 +18,11 @@ use crate::report;
 use crate::system::Failure;
 
 /// How the search goes about it, one after the other.
-pub(super) const MANNERS: [Manner; 3] = [
-    Manner { window: 30, is_strict: true },
-    Manner { window: 3_000, is_strict: true },
-    Manner { window: 300, is_strict: false },
+pub(super) const MANNERS: [Manner; 4] = [
+    Manner { window: 30, is_strict: true, sends_late: false },
+    Manner { window: 3_000, is_strict: true, sends_late: false },
+    Manner { window: 300, is_strict: false, sends_late: false },
+    Manner { window: 1 << 30, is_strict: false, sends_late: true },
 ];
 
 /// How a search goes about it.
@@ -32,6 +33,9 @@ pub(super) struct Manner {
     window: usize,
     /// Whether a step is taken late only where it cannot be taken in time.
     is_strict: bool,
+    /// Whether a step that reads nothing is taken only when no other can be. Where the model has one queue for several senders, a
+    /// message that others have overtaken on the wire has to be sent that much later.
+    pub(super) sends_late: bool,
 }
 
 /// How many steps of each process are taken.
@@ -384,6 +388,10 @@ impl<'m> Search<'m> {
         let mut recorded: Vec<_> = (0..cut.len()).filter_map(|n| Some((next(n)?, n))).collect();
         recorded.sort_unstable();
         let first = recorded.first().map_or(0, |(rank, _)| *rank);
+        if self.manner.sends_late {
+            let only_writes = |step: &Step| step.accesses().iter().all(|access| access.is_write);
+            recorded.sort_by_cached_key(|(_, n)| self.next(*n, cut).is_some_and(only_writes));
+        }
         // What had returned when a step was called came before it.
         let returned = recorded.iter().filter_map(|(_, n)| Some(self.next(*n, cut)?.time)).min();
         let near = recorded.iter().filter(|(rank, n)| match self.next(*n, cut).and_then(|step| step.called) {

@@ -387,3 +387,28 @@ fn operations_of_a_black_box_are_explained_if_they_have_an_order() {
     }
     assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
 }
+
+/// The model has one queue, so the first message was sent last there. Of the orders in between, a search cannot try all.
+#[test]
+fn a_message_that_many_have_overtaken_is_explained() {
+    let block = "mapping macro Link {
+          read { await $variable # <<>>; with (m = Head($variable)) { $variable := Tail($variable); yield m; }; }
+          write { yield Append($variable, $value); } }
+        archetype A(ref net[_]) { go: while (TRUE) { net[0] := self; hear: with (m = net[self]) { skip; }; }; }
+        archetype B(ref net[_]) { go: while (TRUE) { with (m = net[0]) { net[m] := m; }; }; }
+        variables net = [p \\in 0..3 |-> <<>>];
+        process (a \\in 1..3) == instance A(ref net[_]) mapping net[_] via Link;
+        process (b = 0) == instance B(ref net[_]) mapping net[_] via Link;";
+    let access = |how: &str, index: u32, value: u32| format!(r#"{{"{how}":"net","index":{index},"value":{value}}}"#);
+    let send = |id| ("A", id, "go", access("write", 0, id));
+    let answer = |id| ("B", 0, "go", format!("{},{}", access("read", 0, id), access("write", id, id)));
+    let round = |id| [send(id), answer(id), ("A", id, "hear", access("read", id, id))];
+    let others = (0..300).flat_map(|n| round(2 + n % 2));
+    let steps = [send(1)].into_iter().chain(others).chain([answer(1)]).enumerate();
+    let line = |(time, (archetype, id, label, accesses))| {
+        format!(r#"{{"archetype":"{archetype}","id":{id},"label":"{label}","time":{time},"accesses":[{accesses}]}}"#)
+            + "\n"
+    };
+    let (code, said) = check(block, &[("log.jsonl", &steps.map(line).collect::<String>())], &[]);
+    assert_eq!(code, Some(0), "{said}");
+}
