@@ -130,13 +130,11 @@ pub fn explain(
     let open: Vec<bool> = model.globals().map(|global| open.iter().any(|name| name == global)).collect();
     let mut found: Option<Verdict> = None;
     for manner in MANNERS {
-        // It is a last resort, for when the others have given up.
-        if manner.sends_late && !matches!(found, Some(Verdict::Open(_))) {
-            break;
-        }
         let verdict = Search::new(model, recording, &open, manner, behaviour)?.run(most, tell)?;
         match verdict.frontier() {
             None => return Ok(verdict),
+            // The order of its steps is far from the recorded one, so where it is stuck tells little.
+            Some(_) if manner.sends_late => {}
             // What went furthest is told.
             Some(own) => {
                 let known = found.as_ref().and_then(Verdict::frontier).map(|frontier| frontier.explained);

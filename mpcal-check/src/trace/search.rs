@@ -191,6 +191,8 @@ impl<'m> Search<'m> {
     }
 
     pub(super) fn run(mut self, most: usize, tell: &mut dyn FnMut(Progress)) -> Result<Verdict, String> {
+        // Where sending late helps, it is wrong for a few steps at a time.
+        let most = if self.manner.sends_late { most.min(10 * self.all) } else { most };
         let first = self.model.first()?;
         if first.len() > 1 {
             // Others may have started in another way.
