@@ -15,13 +15,22 @@ pub(crate) const OCCUPIED: u128 = 1;
 const SLOTS: usize = 4;
 const LOAD: usize = 3;
 
-/// From this many buckets on, a table grows by a quarter instead of doubling, so that an entry takes 21 to 27 bytes.
-const LARGE: usize = 1 << 16;
+/// Buckets in a chunk: a mebibyte.
+const CHUNK: usize = 1 << 14;
 
-/// Buckets with linear probing, in the order of the keys, so growing moves everything once, front to back. All keys begin with the same
-/// `SHARED_BITS`.
+/// From this many buckets on, a table grows by a quarter at most instead of doubling, so that an entry takes 21 to 27 bytes.
+const LARGE: usize = 4 * CHUNK;
+
+/// This many buckets are cleared at a time while a table grows.
+const BATCH: usize = 64;
+
+/// Buckets with linear probing, in the order of the keys. All keys begin with the same `SHARED_BITS`.
+///
+/// It grows by adding chunks and spreading its entries over them, so it never needs twice its memory and leaves no garbage.
 pub(crate) struct Table<const SHARED_BITS: u32 = 0> {
-    buckets: Vec<Bucket>,
+    /// Only the last may be short.
+    chunks: Vec<Vec<Bucket>>,
+    buckets: usize,
     len: usize,
 }
 
@@ -32,21 +41,21 @@ struct Bucket([u128; SLOTS]);
 
 impl<const SHARED_BITS: u32> Default for Table<SHARED_BITS> {
     fn default() -> Self {
-        Self { buckets: vec![Bucket::default()], len: 0 }
+        Self { chunks: vec![vec![Bucket::default()]], buckets: 1, len: 0 }
     }
 }
 
 impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     pub(crate) fn bytes(&self) -> usize {
-        size_of_val(&self.buckets[..])
+        self.buckets * size_of::<Bucket>()
     }
 
     /// The size that it needs for more entries.
     #[inline]
     pub(crate) fn bytes_for(&self, more: usize) -> usize {
-        let mut count = self.buckets.len();
+        let mut count = self.buckets;
         while count * LOAD < self.len + more {
-            count += if count < LARGE { count } else { count / 4 };
+            count += if count < LARGE { count } else { count / LARGE * CHUNK };
         }
         count * size_of::<Bucket>()
     }
@@ -59,40 +68,64 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         }
     }
 
+    /// Entries move towards the back, so that is where it begins.
     #[inline(never)]
     fn grow(&mut self, count: usize) {
-        let old = std::mem::replace(&mut self.buckets, vec![Bucket::default(); count]);
-        let (mut filled, mut entries) = (vec![0_u8; count], [0; 64 * SLOTS]);
-        for buckets in old.chunks(64) {
+        let old = std::mem::replace(&mut self.buckets, count);
+        self.chunks.resize_with(count.div_ceil(CHUNK), Vec::new);
+        for (n, chunk) in self.chunks.iter_mut().enumerate() {
+            chunk.resize(CHUNK.min(count - n * CHUNK), Bucket::default());
+        }
+        let (mut filled, mut entries, mut waiting) = (vec![0_u8; count], [0; BATCH * SLOTS], Vec::new());
+        for start in (0..old).step_by(BATCH).rev() {
             // No processor could predict which slots are free.
             let mut len = 0;
-            for entry in buckets.iter().flat_map(|bucket| &bucket.0) {
-                entries[len] = *entry;
-                len += (entry & OCCUPIED) as usize;
-            }
-            for entry in &entries[..len] {
-                let mut at = self.home(*entry);
-                while usize::from(filled[at]) == SLOTS {
-                    at = self.after(at);
+            for at in start..old.min(start + BATCH) {
+                for entry in std::mem::take(self.bucket_mut(at)).0 {
+                    entries[len] = entry;
+                    len += (entry & OCCUPIED) as usize;
                 }
-                self.buckets[at].0[usize::from(filled[at])] = *entry;
-                filled[at] += 1;
+            }
+            for entry in entries[..len].iter().copied() {
+                if !self.place(entry, start, &mut filled) {
+                    waiting.push(entry);
+                }
             }
         }
+        for entry in waiting {
+            self.place(entry, 0, &mut filled);
+        }
+    }
+
+    /// Puts an entry in its place while the table grows, unless that is among the first buckets, which are still to be `cleared`.
+    #[inline(always)]
+    fn place(&mut self, entry: u128, cleared: usize, filled: &mut [u8]) -> bool {
+        let mut at = self.home(entry);
+        while usize::from(filled[at]) == SLOTS {
+            at = self.after(at);
+        }
+        if at < cleared {
+            return false;
+        }
+        self.bucket_mut(at).0[usize::from(filled[at])] = entry;
+        filled[at] += 1;
+        true
     }
 
     /// Starts to load where a key would be.
     #[inline(always)]
     pub(crate) fn prefetch(&self, key: u128) {
-        prefetch_index(&self.buckets, self.home(key));
+        let home = self.home(key);
+        prefetch_index(&self.chunks[home / CHUNK], home % CHUNK);
     }
 
     /// Once that is there, starts to load where the key would be if its bucket is full.
     #[inline(always)]
     pub(crate) fn prefetch_overflow(&self, key: u128) {
         let home = self.home(key);
-        let is_full = (self.buckets[home].0[SLOTS - 1] & OCCUPIED) as usize;
-        (1..=3).for_each(|n| prefetch_index(&self.buckets, home + n * is_full));
+        let (chunk, at) = (&self.chunks[home / CHUNK], home % CHUNK);
+        let is_full = (chunk[at].0[SLOTS - 1] & OCCUPIED) as usize;
+        (1..=3).for_each(|n| prefetch_index(chunk, at + n * is_full));
     }
 
     /// The entry with a key, or 0.
@@ -100,14 +133,14 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     #[inline(always)]
     pub(crate) fn get(&self, key: u128) -> u128 {
         let (at, slot) = self.find(key);
-        self.buckets[at].0[slot]
+        self.bucket(at).0[slot]
     }
 
     /// Adds an entry unless its key is there; whether it is new. There must be [room](Self::bytes_for).
     #[inline(always)]
     pub(crate) fn insert(&mut self, entry: u128) -> bool {
         let (at, slot) = self.find(entry);
-        let slot = &mut self.buckets[at].0[slot];
+        let slot = &mut self.bucket_mut(at).0[slot];
         let is_new = *slot & OCCUPIED == 0;
         *slot |= entry & u128::from(is_new).wrapping_neg();
         self.len += usize::from(is_new);
@@ -117,18 +150,18 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     /// Replaces the payload of an entry that is there.
     pub(crate) fn update(&mut self, entry: u128) {
         let (at, slot) = self.find(entry);
-        self.buckets[at].0[slot] = entry;
+        self.bucket_mut(at).0[slot] = entry;
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = u128> + '_ {
-        self.buckets.iter().flat_map(|bucket| bucket.0).filter(|entry| *entry != 0)
+        self.chunks.iter().flatten().flat_map(|bucket| bucket.0).filter(|entry| *entry != 0)
     }
 
     /// The entries in a range.
     pub(crate) fn within(&self, range: RangeInclusive<u128>) -> impl Iterator<Item = u128> + '_ {
-        let (first, last, count) = (self.home(*range.start()), self.home(*range.end()), self.buckets.len());
-        let is_reached = move |at: &usize| *at <= last || self.buckets[(at - 1) % count].0[SLOTS - 1] != 0;
-        let entries = (first..first + count).take_while(is_reached).flat_map(move |at| self.buckets[at % count].0);
+        let (first, last, count) = (self.home(*range.start()), self.home(*range.end()), self.buckets);
+        let is_reached = move |at: &usize| *at <= last || self.bucket((at - 1) % count).0[SLOTS - 1] != 0;
+        let entries = (first..first + count).take_while(is_reached).flat_map(move |at| self.bucket(at % count).0);
         entries.filter(move |entry| *entry != 0 && range.contains(entry))
     }
 
@@ -137,7 +170,7 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     fn find(&self, key: u128) -> (usize, usize) {
         let (mut at, mut skipped) = (self.home(key), 0);
         loop {
-            let slots = &self.buckets[at].0;
+            let slots = &self.bucket(at).0;
             // Keys rarely begin alike, and comparing without branches is faster than leaving early.
             let may_be = |entry: &u128| u32::from(entry >> 64 == key >> 64) | u32::from(entry & OCCUPIED == 0);
             let candidates = slots.iter().rev().fold(0, |bits, entry| bits << 1 | may_be(entry)) & !skipped;
@@ -153,13 +186,23 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     }
 
     #[inline(always)]
+    fn bucket(&self, at: usize) -> &Bucket {
+        &self.chunks[at / CHUNK][at % CHUNK]
+    }
+
+    #[inline(always)]
+    fn bucket_mut(&mut self, at: usize) -> &mut Bucket {
+        &mut self.chunks[at / CHUNK][at % CHUNK]
+    }
+
+    #[inline(always)]
     fn home(&self, key: u128) -> usize {
-        ((u128::from(((key >> 64) as u64) << SHARED_BITS) * self.buckets.len() as u128) >> 64) as usize
+        ((u128::from(((key >> 64) as u64) << SHARED_BITS) * self.buckets as u128) >> 64) as usize
     }
 
     #[inline(always)]
     fn after(&self, at: usize) -> usize {
-        if at + 1 == self.buckets.len() {
+        if at + 1 == self.buckets {
             0
         } else {
             at + 1
@@ -187,5 +230,17 @@ mod tests {
             assert_eq!(table.within(alike.clone()).count(), map.range(alike).count());
         }
         assert_eq!((table.len, table.entries().count()), (map.len(), map.len()));
+    }
+
+    #[test]
+    fn it_loses_nothing_while_it_grows_over_several_chunks() {
+        let (mut random, mut table) = (fastrand::Rng::with_seed(2), <Table>::default());
+        let entries: Vec<_> = (0..LARGE * LOAD * 2).map(|_| random.u128(..) | OCCUPIED).collect();
+        for entry in &entries {
+            table.grow_to(table.bytes_for(1));
+            assert!(table.insert(*entry));
+        }
+        assert!(entries.iter().all(|entry| table.get(*entry) == *entry));
+        assert_eq!((table.entries().count(), table.bytes()), (entries.len(), 2 * LARGE * size_of::<Bucket>()));
     }
 }

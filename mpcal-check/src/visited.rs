@@ -22,9 +22,6 @@ use crate::table::{Table, OCCUPIED, PAYLOAD_BITS};
 /// This many threads can add states at a time. A checkpoint has them shard by shard, so this is part of its format.
 const SHARDS: usize = 16;
 
-/// How many tables grow at a time without need: each takes twice its memory meanwhile.
-const MOST_GROWING: usize = 3;
-
 /// Less room is taken for so many bytes: files would be many and short.
 const LEAST: u64 = 1 << 20;
 
@@ -78,9 +75,8 @@ impl Found {
 /// The states that were found.
 pub(crate) struct Visited {
     shards: [Mutex<Shard>; SHARDS],
-    /// The size that each table is to have at least, and how many are growing.
+    /// The size that each table is to have at least.
     shard_bytes: AtomicUsize,
-    growing: AtomicUsize,
     /// The bytes of all tables.
     taken: AtomicU64,
     /// How many they may be, and where states go that do not fit.
@@ -114,7 +110,6 @@ impl Visited {
         Self {
             shards: Default::default(),
             shard_bytes: AtomicUsize::new(0),
-            growing: AtomicUsize::new(0),
             taken,
             most,
             directory,
@@ -174,13 +169,7 @@ impl Visited {
         if needed > before && (needed * SHARDS) as u64 <= self.nearly_all() {
             self.shard_bytes.fetch_max(needed, Ordering::Relaxed);
         }
-        let wanted = needed.max(self.shard_bytes.load(Ordering::Relaxed));
-        if wanted > before {
-            if self.growing.fetch_add(1, Ordering::Relaxed) < MOST_GROWING || needed > before {
-                states.grow_to(wanted);
-            }
-            self.growing.fetch_sub(1, Ordering::Relaxed);
-        }
+        states.grow_to(needed.max(self.shard_bytes.load(Ordering::Relaxed)));
         states.bytes() - before
     }
 
