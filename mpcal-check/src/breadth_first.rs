@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 
 use crate::checkpoint::{self, Counts};
 use crate::dump::Dump;
+use crate::effects::Changes;
 use crate::expansion::Expansion;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
@@ -247,7 +248,7 @@ where
         let found: Vec<_> = rows.chunks(width).map(|row| Found::new(worker.key(row), None)).collect();
         self.generated.fetch_add(found.len() as u64, Ordering::Relaxed);
         let new = self.visited.add_all(&found);
-        new.into_iter().try_for_each(|at| level.push(&rows[at as usize * width..][..width], &[]))
+        new.into_iter().try_for_each(|at| level.push(&rows[at as usize * width..][..width], Changes::default()))
     }
 
     /// Explores the rest of a level, unless it has to stop before, memory is full or it is time to keep what is known.

@@ -16,7 +16,7 @@ use mpcal_runtime::{self as model, initial_states, Model, Outcome};
 
 use self::component::{Components, Tables};
 use crate::expansion::{Expanded, Expansion};
-use crate::memories::{Exchange, Memories, Outcomes, Runner, Way};
+use crate::memories::{Memo, Memories, Outcomes, Runner, Way};
 use crate::system::{fairness_of, Action, Component, Failure, Fairness, Row, Standing, System, Worker};
 
 /// Something that is true in a state or not.
@@ -30,7 +30,7 @@ pub struct Compiled<M: Model> {
     predicates: Arc<Vec<Predicate<M::Snapshot>>>,
     fairness: Vec<Fairness>,
     tables: Tables,
-    exchange: Arc<Exchange>,
+    memo: Arc<Memo>,
     width: usize,
 }
 
@@ -48,7 +48,7 @@ impl<M: Model> Compiled<M> {
         let components = Components::new(&M::new(&constants)?, &constants, &tables)?;
         let (width, fairness) = (components.width(), components.fairness());
         let (invariants, predicates) = (Arc::new(invariants), Arc::new(predicates));
-        Ok(Self { constants, invariants, predicates, fairness, tables, exchange: Arc::default(), width })
+        Ok(Self { constants, invariants, predicates, fairness, tables, memo: Arc::default(), width })
     }
 }
 
@@ -66,7 +66,7 @@ impl<M: Model> System for Compiled<M> {
     fn worker(&self) -> Result<Sections<M>, EvalError> {
         let model = M::new(&self.constants)?;
         let components = Components::new(&model, &self.constants, &self.tables)?;
-        let memories = Memories::new(components.variables.len()..components.width(), &self.exchange);
+        let memories = Memories::new(components.variables.len()..components.width(), &self.memo);
         Ok(Sections {
             model,
             components,

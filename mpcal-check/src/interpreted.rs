@@ -30,7 +30,7 @@ use crate::code::Code;
 use crate::interner::Interner;
 use crate::limits::Progress;
 use crate::liveness::{Formula, Property};
-use crate::memories::{Exchange, Outcomes, Way};
+use crate::memories::{Memo, Outcomes, Way};
 use crate::report::Report;
 use crate::search::{check, Error, Search};
 use crate::system::{fairness_of, Component, Failure, Fairness, Held, Row, System};
@@ -40,7 +40,7 @@ const NO_START: &str = "the specification has no initial state, so nothing would
 /// A model, with what its configuration asks of it.
 pub struct Interpreted {
     shared: Arc<Shared>,
-    exchange: Arc<Exchange>,
+    memo: Arc<Memo>,
     properties: Vec<Property>,
     /// Where the assumptions are that could not be evaluated.
     skipped: Vec<String>,
@@ -208,7 +208,7 @@ impl Interpreted {
         let mut shared = Arc::new(shared);
         let initial = starts(&shared, rows).map_err(|why| format!("error: {why}"))?;
         Arc::get_mut(&mut shared).expect("no thread has it yet").initial = initial;
-        Ok(Self { shared, exchange: Arc::default(), properties, skipped, shown: Shown::default() })
+        Ok(Self { shared, memo: Arc::default(), properties, skipped, shown: Shown::default() })
     }
 
     /// The names of what has to be true, each once.

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use crate::effects::Changes;
 use crate::scratch::Scratch;
 use crate::system::{each_difference, Row};
 
@@ -102,11 +103,10 @@ impl Level {
 
     /// Adds what a state becomes with these changes.
     #[inline]
-    pub(crate) fn push(&mut self, from: &Row, changes: &[[u32; 2]]) -> io::Result<()> {
+    pub(crate) fn push(&mut self, from: &Row, changes: Changes<'_>) -> io::Result<()> {
         let start = self.open.len();
         self.open.extend_from_slice(from);
-        let state = &mut self.open[start..];
-        changes.iter().for_each(|[at, value]| state[*at as usize] = *value);
+        changes.apply(&mut self.open[start..]);
         self.len += 1;
         if start < BLOCK * self.width {
             return Ok(());

@@ -38,6 +38,7 @@ mod code;
 mod compiled;
 mod depth_first;
 mod dump;
+mod effects;
 mod expansion;
 mod graph;
 #[cfg(any(feature = "runtime", feature = "interpret"))]

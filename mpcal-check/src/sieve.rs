@@ -7,7 +7,6 @@ use std::io;
 use crate::expansion::Expanded;
 use crate::level::Level;
 use crate::system::{select, Row};
-use crate::table::prefetch_index;
 use crate::visited::{Found, Places, Visited};
 
 /// How many states are recent: what is known of them stays in the processor.
@@ -41,7 +40,7 @@ impl Sieve {
         let new = self.left.iter().map(|at| {
             let step = steps[*at as usize];
             let changes = effects.changes(step.effect);
-            prefetch_index(changes, 0);
+            changes.prefetch();
             (states[step.from as usize], changes)
         });
         new.collect::<Vec<_>>().into_iter().try_for_each(|(state, changes)| next.push(state, changes))

@@ -115,11 +115,11 @@ impl Runner for Judge {
 }
 
 impl Sections {
-    pub(super) fn new(Interpreted { shared, exchange, shown, .. }: &Interpreted) -> Result<Self, EvalError> {
+    pub(super) fn new(Interpreted { shared, memo, shown, .. }: &Interpreted) -> Result<Self, EvalError> {
         let (engine, answers) = (Engine::new(shared)?, Answers::new(shared));
         Ok(Self {
             judge: Judge { shared: shared.clone(), engine, answers, images: Images::default() },
-            memories: Memories::new(shared.component(0)..shared.component(shared.processes.len()), exchange),
+            memories: Memories::new(shared.component(0)..shared.component(shared.processes.len()), memo),
             shown: *shown,
             branches: HashMap::default(),
         })

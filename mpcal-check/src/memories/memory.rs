@@ -5,21 +5,10 @@
 //! state, and are looked up for many states at once.
 
 use super::outcomes::Known;
+use super::recent::{Finding, Recent};
 use crate::key::{bit, factor};
 use crate::system::Row;
 use crate::table::{prefetch_index, Table, OCCUPIED, PAYLOAD_BITS};
-
-/// What the outcomes of a section depend on.
-#[derive(Clone, Copy)]
-pub(super) struct Cause<'c> {
-    /// The state of the process.
-    pub(super) process: u32,
-    /// The variables that it has touched, and the value of the first.
-    pub(super) touched: &'c [u16],
-    pub(super) value: u32,
-    /// The key of all of that.
-    pub(super) key: u128,
-}
 
 /// What the sections of one process led to.
 pub(super) struct Memory {
@@ -56,12 +45,12 @@ impl Direct {
         self.known[(value as usize).min(self.known.len() - 1)]
     }
 
-    /// The place for a cause, unless it has several variables or would leave the list mostly empty.
-    fn place(&mut self, cause: Cause<'_>) -> Option<&mut Known> {
-        let at = cause.value as usize;
-        match cause.touched {
-            [] if self.offers == 0 => self.known.last_mut(),
-            [variable] if self.offers == 0 || *variable == self.variable => {
+    /// The place for a finding, unless it has several variables or would leave the list mostly empty.
+    fn place(&mut self, finding: Finding<'_>) -> Option<&mut Known> {
+        match (finding.touched, finding.values) {
+            ([], _) if self.offers == 0 => self.known.last_mut(),
+            ([variable], [value]) if self.offers == 0 || *variable == self.variable => {
+                let at = *value as usize;
                 (self.variable, self.offers) = (*variable, self.offers + 1);
                 (at < 256 + 12 * self.offers).then(|| {
                     self.known.resize(self.known.len().max(at + 2), Known::NOT);
@@ -92,9 +81,9 @@ impl Touched {
 
     /// The key of their values: the upper bits of a random linear combination are a universal hash (Dietzfelbinger, 1996).
     #[inline(always)]
-    fn key(&self, process: u32, state: &Row) -> u128 {
+    fn key(&self, process: u32, values: impl Iterator<Item = u32>) -> u128 {
         let term = |factor: u128, value: u32| factor.wrapping_mul(u128::from(value) + 1);
-        let terms = self.variables.iter().zip(&self.factors).map(|(at, factor)| term(*factor, state[usize::from(*at)]));
+        let terms = values.zip(&self.factors).map(|(value, factor)| term(*factor, value));
         let key = terms.fold(term(self.own, process), u128::wrapping_add) >> PAYLOAD_BITS << PAYLOAD_BITS;
         // Consecutive values would lie in the table at regular distances.
         key ^ key << 64
@@ -108,8 +97,6 @@ struct Own {
     sets: u32,
     /// The [`bit`]s of all components that it has touched.
     bits: u32,
-    /// How many steps were taken from it.
-    taken: u64,
 }
 
 /// Room for looking up many states at once.
@@ -132,16 +119,15 @@ impl Memory {
         Self { component, direct, by_process: Vec::new(), sets: Vec::new(), hashed: Table::default() }
     }
 
-    /// Roughly what [`forget`](Self::forget) would free.
+    /// Roughly how much memory it takes.
     pub(super) fn bytes(&self) -> usize {
         let direct: usize = self.direct.iter().map(|direct| size_of_val(&direct.known[..])).sum();
         direct + self.hashed.bytes() + self.sets.len() * SET_BYTES
     }
 
-    /// Forgets everything but how many steps were taken.
-    pub(super) fn forget(&mut self) {
-        self.by_process.iter_mut().for_each(|own| (own.sets, own.bits) = (0, 0));
-        *self = Self { by_process: std::mem::take(&mut self.by_process), ..Self::new(self.component) };
+    /// It knows of no state of the process with this number or a higher one.
+    pub(super) fn states(&self) -> usize {
+        self.by_process.len()
     }
 
     #[inline(always)]
@@ -167,7 +153,7 @@ impl Memory {
         while left != 0 {
             let mut set = left.trailing_zeros() as usize;
             while let Some(touched) = self.sets.get(set) {
-                show(touched.key(state[self.component], state));
+                show(touched.key(state[self.component], touched.variables.iter().map(|at| state[usize::from(*at)])));
                 set += u32::BITS as usize;
             }
             left &= left - 1;
@@ -218,21 +204,33 @@ impl Memory {
         alike[..alikes].iter().for_each(|at| found[*at as usize] = found[*at as usize - 1]);
     }
 
-    /// Starts to load what [`learn`](Self::learn) will need.
-    #[inline]
-    pub(super) fn prefetch(&self, cause: Cause<'_>) {
-        prefetch_index(&self.by_process, cause.process as usize);
-        match self.direct.get(cause.process as usize).filter(|_| cause.touched.len() <= 1) {
-            Some(direct) => prefetch_index(&direct.known, cause.value as usize),
-            None => self.hashed.prefetch(cause.key),
+    /// Remembers findings. Some may be known: two threads may have found out the same.
+    pub(super) fn learn(&mut self, recent: &Recent) {
+        for finding in recent.findings() {
+            prefetch_index(&self.by_process, finding.process as usize);
         }
+        let entries: Vec<_> = recent.findings().filter_map(|finding| self.enter(finding)).collect();
+        self.hashed.grow_to(self.hashed.bytes_for(entries.len()));
+        entries.iter().for_each(|entry| self.hashed.prefetch(*entry));
+        entries.into_iter().for_each(|entry| _ = self.hashed.insert(entry));
     }
 
-    /// What a section depends on that has touched these variables of a state.
-    pub(super) fn cause<'c>(&mut self, state: &Row, touched: &'c [u16]) -> Cause<'c> {
-        let (process, set) = (state[self.component], self.set(touched));
-        let value = touched.first().map_or(0, |first| state[usize::from(*first)]);
-        Cause { process, touched, value, key: self.sets[set].key(process, state) }
+    /// Remembers a finding, or gives the entry that the hash table needs for it.
+    fn enter(&mut self, finding: Finding<'_>) -> Option<u128> {
+        let process = finding.process as usize;
+        self.by_process.resize(self.by_process.len().max(process + 1), Own::default());
+        self.by_process[process].bits |= finding.touched.iter().fold(0, |bits, at| bits | bit(usize::from(*at)));
+        if process < DIRECT {
+            self.direct.resize_with(self.direct.len().max(process + 2), || Direct::always(Known::NOT));
+            if let Some(known) = self.direct[process].place(finding) {
+                *known = finding.known;
+                return None;
+            }
+        }
+        let set = self.set(finding.touched);
+        self.by_process[process].sets |= bit(set);
+        let key = self.sets[set].key(finding.process, finding.values.iter().copied());
+        Some(key | u128::from(finding.known.0) << 1 | OCCUPIED)
     }
 
     /// The number of a set of variables, which is new or not.
@@ -242,40 +240,5 @@ impl Memory {
             self.sets.push(Touched::new(touched));
             self.sets.len() - 1
         })
-    }
-
-    /// Remembers what a cause leads to. `store` is not called if that is known: two threads may have found out the same.
-    pub(super) fn learn(&mut self, cause: Cause<'_>, store: impl FnOnce() -> Known) -> Known {
-        let process = cause.process as usize;
-        self.by_process.resize(self.by_process.len().max(process + 1), Own::default());
-        self.by_process[process].bits |= cause.touched.iter().fold(0, |bits, at| bits | bit(usize::from(*at)));
-        if process < DIRECT {
-            self.direct.resize_with(self.direct.len().max(process + 2), || Direct::always(Known::NOT));
-            if let Some(known) = self.direct[process].place(cause) {
-                if *known == Known::NOT {
-                    *known = store();
-                }
-                return *known;
-            }
-        }
-        self.by_process[process].sets |= bit(self.set(cause.touched));
-        let mut known = self.find_hashed(cause.key);
-        if known == Known::NOT {
-            known = store();
-            self.hashed.grow_to(self.hashed.bytes_for(1));
-            self.hashed.insert(cause.key | u128::from(known.0) << 1 | OCCUPIED);
-        }
-        known
-    }
-
-    /// Counts steps as taken, from a state whose outcomes are known.
-    #[inline(always)]
-    pub(super) fn count(&mut self, state: &Row, steps: u32) {
-        self.by_process[state[self.component] as usize].taken += u64::from(steps);
-    }
-
-    /// The states of the process that steps were taken from, and how many.
-    pub(super) fn taken(&self) -> impl Iterator<Item = (u32, u64)> + '_ {
-        (0..).zip(&self.by_process).map(|(process, own)| (process, own.taken)).filter(|(_, count)| *count > 0)
     }
 }

@@ -1,8 +1,6 @@
 //! All that a process can do in a state, as it is found out and as it is remembered.
 
-use std::ops::Range;
-
-use crate::expansion::{Effect, Effects};
+use crate::effects::Effects;
 use crate::key::Key;
 use crate::system::{Failure, Row};
 
@@ -30,10 +28,6 @@ impl Way {
         changes.retain(|[at, value]| state[*at as usize] != *value);
         Self { by: Key::of_changes(state, &changes), changes }
     }
-
-    pub(super) fn effect(&self) -> Effect<'_> {
-        Effect { changes: &self.changes, by: self.by }
-    }
 }
 
 /// Outcomes in one word: the first of their effects and how many there are, or their place among the unusual ones.
@@ -60,42 +54,42 @@ impl Known {
 /// Whether a process has ended, or what is wrong with the step after those that it can take.
 pub(crate) type End = Result<bool, Failure>;
 
-/// What each [`Known`] stands for.
+/// The outcomes that a [`Known`] does not say by itself: the numbers of their effects, and what comes after them.
 #[derive(Default)]
-pub(super) struct Store {
-    pub(super) effects: Effects,
-    unusual: Vec<(Range<u32>, End)>,
-}
+pub(super) struct Unusual(boxcar::Vec<(Vec<u32>, End)>);
 
-impl Store {
-    pub(super) fn push<'e>(&mut self, effects: impl Iterator<Item = Effect<'e>>, end: End) -> Known {
-        let first = self.effects.len();
-        effects.for_each(|effect| self.effects.push(effect));
-        match (self.effects.len() - first, end) {
-            (0, Ok(false)) => Known::BLOCKED,
-            (0, Ok(true)) => Known::ENDED,
-            (count @ ..COUNT, Ok(false)) if first.leading_zeros() >= COUNT_BITS => {
-                Known(first << COUNT_BITS | (count + 1))
-            }
-            (count, end) => {
-                self.unusual.push((first..first + count, end));
-                Known(u32::try_from(self.unusual.len() << COUNT_BITS).expect("they are forgotten long before"))
+impl Unusual {
+    /// Stores outcomes.
+    pub(super) fn push(&self, Outcomes { ways, failure, is_done }: Outcomes, effects: &mut Effects) -> Known {
+        let numbers: Vec<_> = ways.iter().map(|way| effects.push(&way.changes, way.by)).collect();
+        match (&numbers[..], failure.map_or(Ok(is_done), Err)) {
+            ([], Ok(false)) => Known::BLOCKED,
+            ([], Ok(true)) => Known::ENDED,
+            ([first, ..], Ok(false)) if is_usual(&numbers) => Known(first << COUNT_BITS | (numbers.len() as u32 + 1)),
+            (_, end) => {
+                let place = self.0.push((numbers, end)) + 1;
+                Known(u32::try_from(place << COUNT_BITS).expect("they are forgotten long before"))
             }
         }
     }
 
     /// The numbers of the effects, and what comes after them.
     #[inline]
-    pub(super) fn get(&self, known: Known) -> (Range<u32>, End) {
-        match known.usual() {
-            Some((first, count)) => (first..first + count, Ok(known == Known::ENDED)),
-            None => self.unusual[(known.0 >> COUNT_BITS) as usize - 1].clone(),
-        }
+    pub(super) fn get(&self, known: Known) -> (impl Iterator<Item = u32> + '_, End) {
+        let (usual, others, end) = match known.usual() {
+            Some((first, count)) => (first..first + count, &[][..], Ok(known == Known::ENDED)),
+            None => {
+                let (numbers, end) = &self.0[(known.0 >> COUNT_BITS) as usize - 1];
+                (0..0, &numbers[..], end.clone())
+            }
+        };
+        (usual.chain(others.iter().copied()), end)
     }
+}
 
-    /// Copies outcomes from another store.
-    pub(super) fn copy(&mut self, other: &Self, known: Known) -> Known {
-        let (effects, end) = other.get(known);
-        self.push(effects.map(|effect| other.effects.get(effect)), end)
-    }
+/// Whether a [`Known`] can say which these effects are.
+fn is_usual(effects: &[u32]) -> bool {
+    effects.len() < COUNT as usize
+        && effects.first().is_some_and(|first| first.leading_zeros() >= COUNT_BITS)
+        && effects.windows(2).all(|pair| pair[0] + 1 == pair[1])
 }

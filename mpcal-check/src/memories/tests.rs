@@ -73,9 +73,9 @@ fn expand(memories: &mut Memories, states: &[Vec<u32>], runner: &mut Random) -> 
     for (at, state) in states.iter().enumerate() {
         room.push(|from, steps| memories.list(from, state, runner, steps));
         let next = room.steps.as_slice().iter().filter(|step| step.from as usize == at).map(|step| {
-            let effect = memories.effects().get(step.effect);
-            let next = changed(state, effect.changes);
-            assert_eq!(room.keys[at].changed(effect.by), Key::of(&next));
+            let mut next = state.clone();
+            memories.effects().changes(step.effect).apply(&mut next);
+            assert_eq!(room.keys[at].changed(memories.effects().by(step.effect)), Key::of(&next));
             next
         });
         assert_eq!((next.collect(), room.standings[at].0.clone()), expected(state));
@@ -89,13 +89,13 @@ fn two_threads() -> [Memories; 2] {
 }
 
 #[test]
-fn remembering_trading_and_forgetting_change_no_step() {
+fn remembering_sharing_and_forgetting_change_no_step() {
     let (mut threads, mut rng, mut state, mut count) = (two_threads(), Rng::with_seed(1), [0; WIDTH], 0);
     for _ in 0..1000 {
         let memories = &mut threads[rng.usize(..2)];
         count += expand(memories, &block(&mut rng, &mut state), &mut Random::default());
         if rng.u8(..200) == 0 {
-            memories.forget();
+            memories.knowledge.bytes.fetch_add(MOST, Ordering::Relaxed);
         }
         let mut all = Vec::new();
         let standing = memories.steps(&state, &mut Random::default(), |_, _, next| {
@@ -105,7 +105,7 @@ fn remembering_trading_and_forgetting_change_no_step() {
         count += all.len() as u64;
         assert_eq!((all, standing), expected(&state));
     }
-    let taken = threads.iter().flat_map(|memories| &memories.of_process).flat_map(Memory::taken);
+    let taken = threads.iter().flat_map(|memories| (0..WIDTH - VARIABLES).flat_map(|n| memories.taken(n)));
     assert_eq!(taken.map(|(_, count)| count).sum::<u64>(), count);
 }
 
@@ -118,4 +118,22 @@ fn no_section_runs_again_in_any_thread() {
         threads.iter_mut().for_each(|memories| _ = expand(memories, &states, &mut again));
         assert_eq!(again.runs, 0);
     }
+}
+
+#[test]
+fn threads_that_run_at_once_take_the_same_steps() {
+    let memo = Arc::default();
+    std::thread::scope(|scope| {
+        for thread in 0..4 {
+            let mut memories = Memories::new(VARIABLES..WIDTH, &memo);
+            scope.spawn(move || {
+                // Two at a time meet the same states.
+                let (mut rng, mut state) = (Rng::with_seed(thread / 2), [0; WIDTH]);
+                for round in 1..300 {
+                    expand(&mut memories, &block(&mut rng, &mut state), &mut Random::default());
+                    memories.knowledge.bytes.fetch_add(if round % 120 == 0 { MOST } else { 0 }, Ordering::Relaxed);
+                }
+            });
+        }
+    });
 }
