@@ -15,11 +15,11 @@ pub(crate) const OCCUPIED: u128 = 1;
 const SLOTS: usize = 4;
 const LOAD: usize = 3;
 
-/// Buckets in a chunk: a mebibyte.
-const CHUNK: usize = 1 << 14;
+/// Buckets in a chunk: one short of 256 KiB, because allocators add room for the alignment and then round up, by a quarter.
+const CHUNK: usize = (1 << 12) - 1;
 
 /// From this many buckets on, a table grows by a quarter at most instead of doubling, so that an entry takes 21 to 27 bytes.
-const LARGE: usize = 4 * CHUNK;
+const LARGE: usize = 16 * CHUNK;
 
 /// This many buckets are cleared at a time while a table grows.
 const BATCH: usize = 64;
@@ -55,7 +55,11 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     pub(crate) fn bytes_for(&self, more: usize) -> usize {
         let mut count = self.buckets;
         while count * LOAD < self.len + more {
-            count += if count < LARGE { count } else { count / LARGE * CHUNK };
+            count = match count {
+                ..CHUNK => CHUNK.min(2 * count),
+                CHUNK..LARGE => 2 * count,
+                _ => count + count / CHUNK / 4 * CHUNK,
+            };
         }
         count * size_of::<Bucket>()
     }
@@ -241,6 +245,7 @@ mod tests {
             assert!(table.insert(*entry));
         }
         assert!(entries.iter().all(|entry| table.get(*entry) == *entry));
-        assert_eq!((table.entries().count(), table.bytes()), (entries.len(), 2 * LARGE * size_of::<Bucket>()));
+        assert_eq!(table.entries().count(), entries.len());
+        assert!(table.bytes() <= 27 * entries.len());
     }
 }
