@@ -224,10 +224,15 @@ fn check_only_block(source: &Source, start: usize, block: &Lexed, out: &mut Diag
 fn check_end(source: &Source, block: &Lexed, out: &mut Diagnostics) {
     let Some(last) = block.tokens.last().filter(|t| source.slice(t.span) == "}") else { return };
     let rest = lex::without_blanks(&source.text[source.range(last.span).end..]);
-    let behind = lex(source, source.text.len() - rest.len(), lex::Until::BlockEnd, &mut Diagnostics::default());
-    let brace = rest.starts_with('}').then(|| source.text.len() - rest.len());
-    let brace = brace.map(|at| source.span(at..at + 1));
-    if let Some(at) = brace.or_else(|| block::is_part(source, &behind.tokens)) {
+    let start = source.text.len() - rest.len();
+    let at = match rest.chars().next() {
+        Some('}') => Some(source.span(start..start + 1)),
+        Some('a'..='z') => {
+            block::is_part(source, &lex(source, start, lex::Until::BlockEnd, &mut Diagnostics::default()).tokens)
+        }
+        _ => None,
+    };
+    if let Some(at) = at {
         out.push(
             Diagnostic::error("syntax", at, "unexpected text after the end of the block")
                 .and(last.span, "the block ends here")

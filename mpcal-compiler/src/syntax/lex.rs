@@ -144,7 +144,7 @@ impl<'s> Lexer<'s, '_> {
     fn advance(&mut self, bytes: usize) {
         let passed = &self.text[self.at..self.at + bytes];
         // Of a long comment only the last line has a say in where we are.
-        let line = passed.rfind('\n').map_or(passed, |end| {
+        let line = passed.bytes().rposition(|byte| byte == b'\n').map_or(passed, |end| {
             self.column = 1;
             &passed[end + 1..]
         });
@@ -178,7 +178,7 @@ impl<'s> Lexer<'s, '_> {
         while let Some(c) = self.rest().chars().next() {
             let rest = self.rest();
             if c.is_whitespace() {
-                self.advance(c.len_utf8());
+                self.advance(rest.len() - rest.trim_start().len());
             } else if rest.starts_with("(*") {
                 self.comment();
             } else if in_comment && rest.starts_with("*)") {
