@@ -3,7 +3,6 @@
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread;
 use std::time::Duration;
 
 use mpcal_values::EvalError;
@@ -13,6 +12,7 @@ use crate::checkpoint::{self, Counts};
 use crate::dump::Dump;
 use crate::effects::Changes;
 use crate::expansion::Expansion;
+use crate::helpers::Helpers;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
 use crate::limits::{Limits, Phase, Progress, Watch, TELL_AFTER};
@@ -20,9 +20,6 @@ use crate::search::{Error, Keep, Search as Options};
 use crate::sieve::Sieve;
 use crate::system::{Action, Failure, Row, Standing, System, Worker};
 use crate::visited::{Found, Visited};
-
-/// The stack of a thread, in bytes: of memory, only what is used.
-const STACK: usize = 128 << 20;
 
 /// What was found.
 #[derive(Debug)]
@@ -75,6 +72,7 @@ struct Search<'s, S> {
     system: &'s S,
     limits: Limits,
     watch: Watch,
+    helpers: Helpers,
     visited: Visited,
     dump: Option<Mutex<Dump>>,
     generated: AtomicU64,
@@ -135,6 +133,7 @@ where
         system,
         limits: *limits,
         watch: limits.watch(),
+        helpers: Helpers::new(workers.len() - 1),
         visited,
         dump: dump.as_deref().map(Dump::create).transpose()?.map(Mutex::new),
         generated: AtomicU64::new(counts.generated),
@@ -218,14 +217,6 @@ fn resume<S: System>(
     Ok(counts)
 }
 
-/// A thread whose stack is deep enough for what models nest.
-fn spawn<'s, T: Send + 's>(
-    scope: &'s thread::Scope<'s, '_>,
-    work: impl FnOnce() -> T + Send + 's,
-) -> thread::ScopedJoinHandle<'s, T> {
-    thread::Builder::new().stack_size(STACK).spawn_scoped(scope, work).expect("a thread can be started")
-}
-
 /// How often each label was taken, of several workers or processes together.
 pub(crate) fn sum(all: impl Iterator<Item = Vec<(String, String, u64)>>) -> Vec<(String, String, u64)> {
     let mut found: Vec<(String, String, u64)> = Vec::new();
@@ -254,29 +245,16 @@ where
     /// Explores the rest of a level, unless it has to stop before, memory is full or it is time to keep what is known.
     fn explore_on(&self, frontier: &mut Frontier, workers: &mut [S::Worker]) -> io::Result<()> {
         let Frontier { level, next } = frontier;
-        let [first, others @ ..] = workers else { return Ok(()) };
-        let is_short = level.len() <= BLOCK;
+        let blocks = level.len().div_ceil(BLOCK);
         let level = Mutex::new(level);
-        let explore = |thread, worker, next: &mut Level| {
+        let mut parts: Vec<_> = workers.iter().take(blocks).skip(1).map(|_| next.part()).collect();
+        let shares = workers.iter_mut().zip([&mut *next].into_iter().chain(&mut parts)).enumerate();
+        let explored = self.helpers.map(shares, |(thread, (worker, next))| {
             // The others need not go on when one cannot.
             self.explore(&level, thread, worker, next).inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
-        };
-        // A thread costs more than a few states.
-        if is_short {
-            return explore(0, first, next);
-        }
-        thread::scope(|scope| {
-            let start = |(thread, worker)| {
-                let mut part = next.part();
-                spawn(scope, move || explore(thread, worker, &mut part).map(|()| part))
-            };
-            let others: Vec<_> = (1..).zip(others).map(start).collect();
-            let explored = explore(0, first, next);
-            for (thread, other) in (1..).zip(others) {
-                next.append(thread, other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?)?;
-            }
-            explored
-        })
+        });
+        (1..).zip(parts).try_for_each(|(thread, part)| next.append(thread, part))?;
+        explored.into_iter().collect()
     }
 
     /// What one thread does of it.

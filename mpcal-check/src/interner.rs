@@ -9,11 +9,14 @@ use parking_lot::RwLock;
 /// This many threads can add values at a time.
 const SHARDS: usize = 16;
 
+/// A list that all threads add to and read without a lock.
+pub(crate) type SharedList<T> = boxcar::Vec<T>;
+
 /// The values of one component, shared by all threads.
 pub(crate) struct Interner<T> {
     /// The numbers of values, by their hashes.
     shards: [RwLock<HashTable<Entry>>; SHARDS],
-    values: boxcar::Vec<T>,
+    values: SharedList<T>,
     hasher: FixedState,
 }
 
@@ -30,7 +33,7 @@ fn spread(hash: u32) -> u64 {
 
 impl<T> Default for Interner<T> {
     fn default() -> Self {
-        Self { shards: Default::default(), values: boxcar::Vec::new(), hasher: FixedState::default() }
+        Self { shards: Default::default(), values: SharedList::new(), hasher: FixedState::default() }
     }
 }
 

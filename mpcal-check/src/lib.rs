@@ -42,6 +42,7 @@ mod effects;
 mod expansion;
 mod graph;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
+mod helpers;
 mod interner;
 #[cfg(feature = "interpret")]
 mod interpreted;

@@ -1,6 +1,7 @@
 //! All that a process can do in a state, as it is found out and as it is remembered.
 
 use crate::effects::Effects;
+use crate::interner::SharedList;
 use crate::key::Key;
 use crate::system::{Failure, Row};
 
@@ -56,7 +57,7 @@ pub(crate) type End = Result<bool, Failure>;
 
 /// The outcomes that a [`Known`] does not say by itself: the numbers of their effects, and what comes after them.
 #[derive(Default)]
-pub(super) struct Unusual(boxcar::Vec<(Vec<u32>, End)>);
+pub(super) struct Unusual(SharedList<(Vec<u32>, End)>);
 
 impl Unusual {
     /// Stores outcomes.
