@@ -38,9 +38,6 @@ const CASES: [Case; 7] = [
     Case { name: "pgo-raftkvs", module: "systems/raftkvs/raftkvs.tla", change: ("", ""), max_states: 10_000_000 },
 ];
 
-/// Compiled runs are short, so the median of this many counts.
-const ROUNDS: usize = 5;
-
 /// What to measure.
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -50,6 +47,9 @@ pub struct Arguments {
     /// How long TLC explores each model
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     seconds: u32,
+    /// How often each compiled search runs: they are short, so the median counts
+    #[arg(long, value_name = "N", default_value_t = 9, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
     /// Measure this mpcal-build instead of building one
     #[arg(long, value_name = "PATH")]
     compiler: Option<PathBuf>,
@@ -105,8 +105,13 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
             anyhow::Ok(Run { seconds: one.generated as f64 / (one.rate() + other.rate()), ..one })
         };
         let round = |_| Ok((alone("one")?, verify("two", "--compiled --threads 2")?, side_by_side()?));
-        let (ones, twos, pairs) = (0..ROUNDS).map(round).collect::<Result<(Vec<_>, Vec<_>, Vec<_>)>>()?;
-        let [one, two, pair] = [ones, twos, pairs].map(median);
+        let (ones, twos, pairs) = (0..arguments.rounds).map(round).collect::<Result<(Vec<_>, Vec<_>, Vec<_>)>>()?;
+        // The machine's speed drifts, so each run is compared with the one of its own round.
+        let gain = |runs: &[Run]| {
+            median(runs.iter().zip(&ones).map(|(run, one)| run.rate() / one.rate()).collect(), |gain| *gain)
+        };
+        let (speed_up, machine) = (gain(&twos), gain(&pairs));
+        let [one, two] = [ones, twos].map(|runs| median(runs, Run::rate));
         let (interpreted, tlc) = (verify("interpreted", "--threads 2")?, tlc(&compiler, &model, arguments.seconds)?);
         let mut counts: Vec<_> =
             [&one, &two, &interpreted, &tlc].iter().filter(|run| run.complete).map(|run| run.distinct).collect();
@@ -115,22 +120,21 @@ pub fn compare(arguments: &Arguments) -> Result<()> {
         let [interpreted, compiled] =
             [&interpreted, &two].map(|run| format!("{:.0} | {:.1}", run.rate(), run.rate() / tlc.rate()));
         println!(
-            "| {} | {:.0} | {interpreted} | {compiled} | {:.0} | {:.2} s | {:.2} | {:.2} | {} |",
+            "| {} | {:.0} | {interpreted} | {compiled} | {:.0} | {:.2} s | {speed_up:.2} | {machine:.2} | {}, {} |",
             case.name,
             tlc.rate(),
             two.distinct as f64 / two.seconds,
             one.seconds,
-            two.rate() / one.rate(),
-            pair.rate() / one.rate(),
-            one.bytes / one.distinct
+            one.bytes / one.distinct,
+            two.bytes / two.distinct
         );
     }
     Ok(())
 }
 
-fn median(mut runs: Vec<Run>) -> Run {
-    runs.sort_by(|a, b| a.rate().total_cmp(&b.rate()));
-    runs.swap_remove(runs.len() / 2)
+fn median<T>(mut all: Vec<T>, by: impl Fn(&T) -> f64) -> T {
+    all.sort_by(|a, b| by(a).total_cmp(&by(b)));
+    all.swap_remove(all.len() / 2)
 }
 
 impl Case {

@@ -13,14 +13,20 @@ use serde_json::json;
 
 const CONSTANTS: &str = "CONSTANTS NumWorkers = 2 Rounds = 3 defaultInitValue = defaultInitValue\n";
 
-/// The exit code, and what is printed before the time.
+/// The directory of the model, by the path that the build script has used: the Rust names it.
+const INIT: &str = "../mpcal-build/src/cli/init";
+
 fn verify(directory: &Path, config: &str, arguments: &str) -> (Option<i32>, String) {
+    verify_module(directory, config, &format!("{arguments} {INIT}/counter.tla"))
+}
+
+/// The exit code, and what is printed before the time.
+fn verify_module(directory: &Path, config: &str, arguments: &str) -> (Option<i32>, String) {
     fs::write(directory.join("counter.cfg"), format!("{CONSTANTS}{config}\n")).expect("it can be written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     command.args(["verify", "--threads", "1", "--config"]).arg(directory.join("counter.cfg"));
     command.args(arguments.split_whitespace().map(|word| word.replace("HERE", &directory.display().to_string())));
-    // By the path that the build script has used: the Rust names it.
-    command.arg("../mpcal-build/src/cli/init/counter.tla").current_dir(root().join("tests"));
+    command.current_dir(root().join("tests"));
     let output = command.env("CARGO", directory.join("cargo")).env("CARGO_TARGET_DIR", directory).output();
     let output = output.expect("the command runs");
     (output.status.code(), text(&output).split(", in ").next().unwrap_or_default().to_owned())
@@ -42,6 +48,17 @@ fn the_compiled_code_gives_the_answers_of_the_interpreter() {
     {
         let found = verify(directory.path(), config, "--compiled");
         assert_eq!(found, (Some(code), verify(directory.path(), config, "").1));
+    }
+}
+
+#[test]
+fn a_module_that_extends_the_model_asks_about_the_compiled_code() {
+    let directory = with_cargo();
+    let module = "---- MODULE MC ----\nEXTENDS counter\nLow == counter <= 6\nLower == counter < 6\n====\n";
+    fs::write(directory.path().join("MC.tla"), module).expect("it can be written");
+    for (config, code) in [("INVARIANT Low", 0), ("INVARIANT Lower", 1)] {
+        let verify = |how| verify_module(directory.path(), config, &format!("{how} --include {INIT} HERE/MC.tla"));
+        assert_eq!(verify("--compiled"), (Some(code), verify("").1));
     }
 }
 
