@@ -12,14 +12,17 @@ use crate::checkpoint::{self, Counts};
 use crate::dump::Dump;
 use crate::effects::Changes;
 use crate::expansion::Expansion;
-use crate::helpers::Helpers;
 use crate::key::Key;
 use crate::level::{Level, Room, BLOCK};
 use crate::limits::{Limits, Phase, Progress, Watch, TELL_AFTER};
+use crate::pool::Pool;
 use crate::search::{Error, Keep, Search as Options};
 use crate::sieve::Sieve;
 use crate::system::{Action, Failure, Row, Standing, System, Worker};
 use crate::visited::{Found, Visited};
+
+/// More threads than this would only wait for each other.
+const MOST_THREADS: usize = 256;
 
 /// What was found.
 #[derive(Debug)]
@@ -72,7 +75,7 @@ struct Search<'s, S> {
     system: &'s S,
     limits: Limits,
     watch: Watch,
-    helpers: Helpers,
+    pool: Pool,
     visited: Visited,
     dump: Option<Mutex<Dump>>,
     generated: AtomicU64,
@@ -119,7 +122,7 @@ where
     S::Worker: Send,
 {
     let Options { threads, limits, keep, spill, dump, .. } = options;
-    let mut workers = (0..*threads.max(&1)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
+    let mut workers = (0..*threads.clamp(&1, &MOST_THREADS)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
     let because = |error| Error::Spill { directory: directory.to_owned(), error };
     // A state is in a level once, and in the table for ever.
@@ -133,7 +136,7 @@ where
         system,
         limits: *limits,
         watch: limits.watch(),
-        helpers: Helpers::new(workers.len() - 1),
+        pool: Pool::new(workers.len() - 1),
         visited,
         dump: dump.as_deref().map(Dump::create).transpose()?.map(Mutex::new),
         generated: AtomicU64::new(counts.generated),
@@ -249,7 +252,7 @@ where
         let level = Mutex::new(level);
         let mut parts: Vec<_> = workers.iter().take(blocks).skip(1).map(|_| next.part()).collect();
         let shares = workers.iter_mut().zip([&mut *next].into_iter().chain(&mut parts)).enumerate();
-        let explored = self.helpers.map(shares, |(thread, (worker, next))| {
+        let explored = self.pool.map(shares, |(thread, (worker, next))| {
             // The others need not go on when one cannot.
             self.explore(&level, thread, worker, next).inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
         });

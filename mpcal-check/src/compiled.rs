@@ -98,7 +98,7 @@ pub struct Sections<M: Model> {
 impl<M: Model> Worker for Sections<M> {
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
         self.check(state)?;
-        self.memories.steps(state, &mut self.components, |_, action, next| {
+        self.memories.steps(state, None, &mut self.components, |_, action, next| {
             show(action, next);
             Ok(())
         })

@@ -40,20 +40,22 @@ impl Expansion {
         self.standings.push((standing, self.steps.len - before));
     }
 
-    /// Expands states one by one, by [`Worker::steps`]. It is faster where [`Worker::key`] `is_plain`: that is, [`Key::of`].
-    pub fn step_by_step(
+    /// Expands states one by one: `follow` is given the number of each, and adds the states that follow it to a row. It is faster where
+    /// [`Worker::key`] `is_plain`: that is, [`Key::of`].
+    pub(crate) fn step_by_step<W: Worker + ?Sized>(
         &mut self,
-        worker: &mut (impl Worker + ?Sized),
+        worker: &mut W,
         states: &[&Row],
         is_plain: bool,
+        follow: impl Fn(&mut W, u32, &mut Vec<u32>) -> Result<Standing, Failure>,
     ) -> Expanded<'_> {
         self.clear();
         let (mut effects, mut rows, mut changes) = (Effects::default(), Vec::new(), Vec::new());
-        for state in states {
+        for (from, state) in (0..).zip(states) {
             let key = worker.key(state);
             self.keys.push(key);
             rows.clear();
-            let standing = worker.steps(state, &mut |_, next| rows.extend_from_slice(next));
+            let standing = follow(worker, from, &mut rows);
             self.push(|from, steps| {
                 for next in rows.chunks_exact(state.len()) {
                     changes.clear();

@@ -169,7 +169,7 @@ impl Level {
     }
 
     /// Takes a block for a thread, and says how many states were taken before it. A thread goes on from the states that it has found,
-    /// because it remembers steps like theirs; then it helps at the far end of the longest part.
+    /// because its caches hold what they need; then it helps at the far end of the longest part.
     pub(crate) fn take(&mut self, thread: usize) -> io::Result<Option<(usize, Block)>> {
         self.close()?;
         let own = self.parts.get_mut(thread).and_then(VecDeque::pop_front);

@@ -42,7 +42,6 @@ mod effects;
 mod expansion;
 mod graph;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
-mod helpers;
 mod interner;
 #[cfg(feature = "interpret")]
 mod interpreted;
@@ -55,6 +54,7 @@ pub mod linearizability;
 pub mod liveness;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 mod memories;
+mod pool;
 #[cfg(feature = "runtime")]
 mod replay;
 mod report;

@@ -53,11 +53,11 @@ impl Memo {
     }
 }
 
-/// What all threads know. It only grows, and a [`Known`] means something only here.
+/// What all threads know. A [`Known`] means something only here. It only grows, and is freed when every thread has gone on to the next.
 #[derive(Default)]
 struct Knowledge {
     of_process: Vec<Locked>,
-    /// The bytes of those.
+    /// How many bytes `of_process` takes.
     bytes: AtomicUsize,
     effects: Arc<Pages>,
     unusual: Unusual,
@@ -73,7 +73,7 @@ impl Knowledge {
     }
 }
 
-/// One thread's access to it. No two share a cache line.
+/// One thread's access to the [`Knowledge`]. No two share a cache line.
 #[repr(align(128))]
 pub(crate) struct Memories {
     memo: Arc<Memo>,
@@ -120,19 +120,23 @@ impl Memories {
         (0..).zip(self.taken[n].iter().copied()).filter(|(_, count)| *count > 0)
     }
 
-    /// Shows every step from one state, with the state that it leads to.
+    /// Shows every step from one state, with the state that it leads to. `prepared` is its number, if it was [prepared](Self::prepare).
     pub(crate) fn steps<R: Runner>(
         &mut self,
         state: &Row,
+        prepared: Option<u32>,
         runner: &mut R,
         mut show: impl FnMut(&mut R, Action, &mut Row) -> Result<(), Failure>,
     ) -> Result<Standing, Failure> {
-        if self.findings >= SHARE_AFTER {
+        if prepared.is_none() && self.findings >= SHARE_AFTER {
             self.share();
         }
         let mut may_end = true;
         for n in 0..self.processes.len() {
-            let known = self.knowledge.of_process[n].0.read().find(state);
+            let known = match prepared {
+                Some(from) => self.known[n * self.changed.len() + from as usize],
+                None => self.knowledge.of_process[n].0.read().find(state),
+            };
             self.effects.catch_up();
             let known = self.take(n, state, known, runner);
             let (effects, end) = self.knowledge.unusual.get(known);
@@ -146,7 +150,7 @@ impl Memories {
         Ok(standing(may_end))
     }
 
-    /// Begins the expansion of some states: looks them all up, for [`list`](Self::list).
+    /// Begins the expansion of some states: looks them all up, for [`list`](Self::list) or [`steps`](Self::steps).
     pub(crate) fn prepare(&mut self, states: &[&Row], out: &mut Expansion) {
         self.share();
         out.clear();
@@ -220,7 +224,7 @@ impl Memories {
 
     /// Shares its findings, and forgets everything if it is too much. No [`Known`] from before may be used afterwards.
     fn share(&mut self) {
-        // What another thread is reading comes last.
+        // It waits for a lock only when nothing else is left to do.
         for waits in [false, true] {
             let all = self.knowledge.of_process.iter().zip(&mut self.recent);
             for (Locked(memory), recent) in all.filter(|(_, recent)| !recent.is_empty()) {

@@ -71,7 +71,7 @@ pub struct Spill {
 /// How a system is explored.
 #[derive(Clone, Debug)]
 pub struct Search {
-    /// How many threads explore, where several can. Default: one.
+    /// How many threads explore, where several can; at most 256. Default: one.
     pub threads: usize,
     /// When to give up.
     pub limits: Limits,

@@ -96,7 +96,9 @@ pub trait Worker {
 
     /// The same for many states at once, which the workers of models do much faster.
     fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
-        room.step_by_step(self, states, false)
+        room.step_by_step(self, states, false, |worker, from, rows| {
+            worker.steps(states[from as usize], &mut |_, next| rows.extend_from_slice(next))
+        })
     }
 
     /// Whether a predicate of the system is true in a state. Properties mention predicates by number.

@@ -78,7 +78,9 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         let old = std::mem::replace(&mut self.buckets, count);
         self.chunks.resize_with(count.div_ceil(CHUNK), Vec::new);
         for (n, chunk) in self.chunks.iter_mut().enumerate() {
-            chunk.resize(CHUNK.min(count - n * CHUNK), Bucket::default());
+            let len = CHUNK.min(count - n * CHUNK);
+            chunk.reserve_exact(len - chunk.len());
+            chunk.resize(len, Bucket::default());
         }
         let (mut filled, mut entries, mut waiting) = (vec![0_u8; count], [0; BATCH * SLOTS], Vec::new());
         for start in (0..old).step_by(BATCH).rev() {
@@ -101,14 +103,14 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
         }
     }
 
-    /// Puts an entry in its place while the table grows, unless that is among the first buckets, which are still to be `cleared`.
+    /// Puts an entry in its place while the table grows; false if that bucket has not been cleared yet.
     #[inline(always)]
-    fn place(&mut self, entry: u128, cleared: usize, filled: &mut [u8]) -> bool {
+    fn place(&mut self, entry: u128, first_cleared: usize, filled: &mut [u8]) -> bool {
         let mut at = self.home(entry);
         while usize::from(filled[at]) == SLOTS {
             at = self.after(at);
         }
-        if at < cleared {
+        if at < first_cleared {
             return false;
         }
         self.bucket_mut(at).0[usize::from(filled[at])] = entry;

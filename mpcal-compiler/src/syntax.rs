@@ -227,6 +227,7 @@ fn check_end(source: &Source, block: &Lexed, out: &mut Diagnostics) {
     let start = source.text.len() - rest.len();
     let at = match rest.chars().next() {
         Some('}') => Some(source.span(start..start + 1)),
+        // Every part begins with a keyword. Lexing all that follows takes long.
         Some('a'..='z') => {
             block::is_part(source, &lex(source, start, lex::Until::BlockEnd, &mut Diagnostics::default()).tokens)
         }

@@ -117,7 +117,13 @@ fn tests() -> Result<()> {
 }
 
 fn light() -> Result<()> {
-    for krate in ["mpcal-build", "mpcal-build --no-default-features", "mpcal-values", "mpcal-macros"] {
+    for krate in [
+        "mpcal-build",
+        "mpcal-build --no-default-features",
+        "mpcal-check --no-default-features",
+        "mpcal-values",
+        "mpcal-macros",
+    ] {
         run(&mut unoptimized(&format!("check --locked --package {krate}")))?;
     }
     // All at once, because they depend on each other.

@@ -43,7 +43,7 @@ pub(super) struct Verify {
     /// A checkout with the mpcal crates; otherwise the one that this command was built from.
     #[arg(long, value_name = "DIR", requires = "compiled")]
     mpcal: Option<PathBuf>,
-    /// How many threads explore; by default as many as there are processors.
+    /// How many threads explore, at most 256; by default as many as there are processors.
     #[arg(long, value_name = "N")]
     threads: Option<usize>,
     /// Let the model come to a state where nothing can happen although not every process has ended.

@@ -143,6 +143,18 @@ impl Sections {
         Ok(if self.judge.may_idle(state)? { Standing::Idles } else { standing })
     }
 
+    /// Judges a state, and shows and judges every step from it. `prepared` is its number, if the memories have one for it.
+    fn follow(
+        &mut self,
+        state: &Row,
+        prepared: Option<u32>,
+        show: &mut impl FnMut(Action, &Row),
+    ) -> Result<Standing, Failure> {
+        self.visit(state, |memories, judge| {
+            memories.steps(state, prepared, judge, |judge, action, next| judge.step(state, action, next, show))
+        })
+    }
+
     /// Where the process is that takes a step.
     fn process(&self, state: &Row, action: Action) -> Cow<'_, Process> {
         let n = action.process as usize;
@@ -182,18 +194,18 @@ impl Worker for Sections {
     }
 
     fn steps(&mut self, state: &Row, show: &mut impl FnMut(Action, &Row)) -> Result<Standing, Failure> {
-        self.visit(state, |memories, judge| {
-            memories.steps(state, judge, |judge, action, next| judge.step(state, action, next, show))
-        })
+        self.follow(state, None, show)
     }
 
     fn expand<'e>(&'e mut self, states: &[&Row], room: &'e mut Expansion) -> Expanded<'e> {
+        self.memories.prepare(states, room);
         let shared = &self.judge.shared;
         let is_plain = shared.identity.is_plain();
         if !(is_plain && shared.action_constraints.is_empty() && shared.steps.is_empty()) {
-            return room.step_by_step(self, states, is_plain);
+            return room.step_by_step(self, states, is_plain, |worker, from, rows| {
+                worker.follow(states[from as usize], Some(from), &mut |_, next| rows.extend_from_slice(next))
+            });
         }
-        self.memories.prepare(states, room);
         for state in states {
             room.push(|from, steps| self.visit(state, |memories, judge| memories.list(from, state, judge, steps)));
         }

@@ -41,8 +41,11 @@ fn changed(state: &Row, changes: &[[u32; 2]]) -> Vec<u32> {
     next
 }
 
-/// The states that follow one, and what it is, without any memory.
-fn expected(state: &Row) -> (Vec<Vec<u32>>, Result<Standing, Failure>) {
+/// The states that follow one, and what it is.
+type Followers = (Vec<Vec<u32>>, Result<Standing, Failure>);
+
+/// What running the sections gives, without any memory.
+fn expected(state: &Row) -> Followers {
     let (mut next, mut may_end) = (Vec::new(), true);
     for n in 0..WIDTH - VARIABLES {
         let Outcomes { ways, failure, is_done } = Random::default().run(n, state).1;
@@ -66,7 +69,17 @@ fn block(rng: &mut Rng, state: &mut Row) -> Vec<Vec<u32>> {
     states.collect()
 }
 
-/// Expands states, and compares. Gives the number of steps.
+/// The same as [`expected`], with memory.
+fn steps(memories: &mut Memories, state: &Row, prepared: Option<u32>, runner: &mut Random) -> Followers {
+    let mut all = Vec::new();
+    let standing = memories.steps(state, prepared, runner, |_, _, next| {
+        all.push(next.to_vec());
+        Ok(())
+    });
+    (all, standing)
+}
+
+/// Expands states in both ways, and compares. Gives the number of steps that were taken.
 fn expand(memories: &mut Memories, states: &[Vec<u32>], runner: &mut Random) -> u64 {
     let mut room = Expansion::default();
     memories.prepare(&states.iter().map(Vec::as_slice).collect::<Vec<_>>(), &mut room);
@@ -80,7 +93,10 @@ fn expand(memories: &mut Memories, states: &[Vec<u32>], runner: &mut Random) -> 
         });
         assert_eq!((next.collect(), room.standings[at].0.clone()), expected(state));
     }
-    room.steps.as_slice().len() as u64
+    for (from, state) in (0..).zip(states) {
+        assert_eq!(steps(memories, state, Some(from), runner), expected(state));
+    }
+    2 * room.steps.as_slice().len() as u64
 }
 
 fn two_threads() -> [Memories; 2] {
@@ -97,11 +113,7 @@ fn remembering_sharing_and_forgetting_change_no_step() {
         if rng.u8(..200) == 0 {
             memories.knowledge.bytes.fetch_add(MOST, Ordering::Relaxed);
         }
-        let mut all = Vec::new();
-        let standing = memories.steps(&state, &mut Random::default(), |_, _, next| {
-            all.push(next.to_vec());
-            Ok(())
-        });
+        let (all, standing) = steps(memories, &state, None, &mut Random::default());
         count += all.len() as u64;
         assert_eq!((all, standing), expected(&state));
     }

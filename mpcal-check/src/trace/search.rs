@@ -33,7 +33,7 @@ pub(super) struct Manner {
     window: usize,
     /// Whether a step is taken late only where it cannot be taken in time.
     is_strict: bool,
-    /// Whether a step that reads nothing is taken only when no other can be. Where the model has one queue for several senders, a
+    /// Whether a step that reads nothing is tried after the other recorded ones. Where the model has one queue for several senders, a
     /// message that others have overtaken on the wire has to be sent that much later.
     pub(super) sends_late: bool,
 }
@@ -191,7 +191,7 @@ impl<'m> Search<'m> {
     }
 
     pub(super) fn run(mut self, most: usize, tell: &mut dyn FnMut(Progress)) -> Result<Verdict, String> {
-        // Where sending late helps, it is wrong for a few steps at a time.
+        // If sending late helps at all, it needs little backtracking: so give up early.
         let most = if self.manner.sends_late { most.min(10 * self.all) } else { most };
         let first = self.model.first()?;
         if first.len() > 1 {

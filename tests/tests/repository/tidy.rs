@@ -49,7 +49,7 @@ fn each_dependency_has_one_door() {
         ("toml::", &["mpcal-runtime/src/node/config.rs"]),
         ("prefetch_index::", &["mpcal-check/src/table.rs"]),
         ("boxcar::", &["mpcal-check/src/interner.rs"]),
-        ("rayon_core::", &["mpcal-check/src/helpers.rs"]),
+        ("rayon_core::", &["mpcal-check/src/pool.rs"]),
         ("xxhash_rust::", &["mpcal-check/src/key.rs", "mpcal-check/src/simulation/trace.rs"]),
         (
             "fastrand::",
