@@ -239,6 +239,21 @@ mod tests {
     }
 
     #[test]
+    fn it_loses_nothing_while_it_grows_under_entries_that_are_far_from_home() {
+        for start in [0, 1 << 62, u64::MAX] {
+            let entries: Vec<_> = (0..1000).map(|n| u128::from(start) << 64 | n << PAYLOAD_BITS | OCCUPIED).collect();
+            let mut table = <Table>::default();
+            table.grow_to(table.bytes_for(entries.len()));
+            entries.iter().for_each(|entry| assert!(table.insert(*entry)));
+            for more in [1, 1, 30, 200] {
+                table.grow_to(table.bytes() + more * size_of::<Bucket>());
+                assert!(entries.iter().all(|entry| table.get(*entry) == *entry));
+                assert_eq!(table.entries().count(), entries.len());
+            }
+        }
+    }
+
+    #[test]
     fn it_loses_nothing_while_it_grows_over_several_chunks() {
         let (mut random, mut table) = (fastrand::Rng::with_seed(2), <Table>::default());
         let entries: Vec<_> = (0..LARGE * LOAD * 2).map(|_| random.u128(..) | OCCUPIED).collect();

@@ -153,6 +153,9 @@ impl Tools {
         if let Some(at) = arguments.iter().position(|argument| *argument == "-config") {
             take_out_deadlock(&directory.join(arguments[at + 1]));
         }
+        // TLC would name the directory for its states by the second in which it starts.
+        let states = temporary.path().join("states").display().to_string();
+        let states = arguments.contains(&"tlc2.TLC").then_some(["-metadir", &states]);
         // What takes seconds does not gain from being compiled well.
         let speed = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
         let output = Command::new("java")
@@ -163,6 +166,7 @@ impl Tools {
             .arg("-cp")
             .arg(&self.jar)
             .args(arguments)
+            .args(states.iter().flatten())
             .current_dir(directory)
             .output()
             .expect("java runs");
