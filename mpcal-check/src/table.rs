@@ -240,7 +240,8 @@ mod tests {
 
     #[test]
     fn it_loses_nothing_while_it_grows_under_entries_that_are_far_from_home() {
-        for start in [0, 1 << 62, u64::MAX] {
+        // The second is at home in the last bucket of a batch.
+        for start in [0, 63 << 55, u64::MAX] {
             let entries: Vec<_> = (0..1000).map(|n| u128::from(start) << 64 | n << PAYLOAD_BITS | OCCUPIED).collect();
             let mut table = <Table>::default();
             table.grow_to(table.bytes_for(entries.len()));
