@@ -21,7 +21,7 @@ use crate::sieve::Sieve;
 use crate::system::{Action, Failure, Row, Standing, System, Worker};
 use crate::visited::{Found, Visited};
 
-/// More threads than this would only wait for each other.
+/// A search has no more threads, so that a mistyped number cannot use up those of the system.
 const MOST_THREADS: usize = 256;
 
 /// What was found.
