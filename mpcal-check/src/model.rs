@@ -3,5 +3,6 @@
 pub(crate) mod deltas;
 pub(crate) mod expansion;
 pub(crate) mod fingerprint;
+pub(crate) mod formula;
 pub(crate) mod report;
 pub(crate) mod system;

@@ -18,6 +18,8 @@ pub struct Expansion {
     /// transitions.
     pub(crate) statuses: Vec<(Result<StateStatus, Failure>, usize)>,
     pub(crate) steps: TransitionList,
+    /// The number of successors that count as generated but are not in `steps`, because a constraint dropped them.
+    pub(crate) uncounted: u64,
     /// Storage for the changes that each transition makes to its source state. Only `step_by_step` fills this table.
     /// Otherwise the transitions refer to a table that the worker owns.
     deltas: DeltaTable,
@@ -36,6 +38,7 @@ impl Expansion {
         self.keys.clear();
         self.statuses.clear();
         self.steps.len = 0;
+        self.uncounted = 0;
     }
 
     /// Records the outgoing transitions of the next state in the batch that is being expanded.

@@ -116,7 +116,8 @@ impl fmt::Display for Report {
             Verdict::Holds => {}
             Verdict::Violated(failure, states) => {
                 match failure {
-                    None => writeln!(f, "deadlock: no process can take a step")?,
+                    None if has_processes(states) => writeln!(f, "deadlock: no process can take a step")?,
+                    None => writeln!(f, "deadlock: no action is enabled")?,
                     Some(failure) => writeln!(f, "{failure}")?,
                 }
                 write_states(f, states)?;
@@ -132,7 +133,8 @@ impl fmt::Display for Report {
                         let (last, others) = states.split_last().ok_or(fmt::Error)?;
                         write_states(f, others)?;
                         if let Some((process, label)) = &last.step {
-                            writeln!(f, "   {process} takes {label}, which loops back to state {}", back_to + 1)?;
+                            let takes = if process.is_empty() { "" } else { " takes " };
+                            writeln!(f, "   {process}{takes}{label}, which loops back to state {}", back_to + 1)?;
                         }
                     }
                 }
@@ -140,21 +142,31 @@ impl fmt::Display for Report {
         }
         self.standstill.iter().try_for_each(|why| writeln!(f, "   {why}"))?;
         let Self { generated, distinct, depth, elapsed, .. } = self;
+        let states = if *generated == 1 { "state" } else { "states" };
         if self.is_by_walks {
-            write!(f, "{generated} states on random walks of length up to {depth}, in {elapsed:.1?}")?;
+            write!(f, "{generated} {states} on random walks of length up to {depth}, in {elapsed:.1?}")?;
         } else {
-            write!(f, "{generated} states generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?;
+            write!(f, "{generated} {states} generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?;
             if self.incomplete {
                 write!(f, "; a limit was reached, so not every state was explored")?;
             }
         }
         let mut never = self.never_taken().peekable();
         if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() {
-            let never: Vec<_> = never.map(|(archetype, label)| format!("{label} of {archetype}")).collect();
+            let of = |archetype: &str| if archetype.is_empty() { "" } else { " of " };
+            let never: Vec<_> = never.map(|(archetype, label)| [label, of(archetype), archetype].concat()).collect();
             write!(f, "\nnever taken: {}", never.join(", "))?;
         }
         Ok(())
     }
+}
+
+/// Returns `true` if `states` belong to a system of processes, and `false` for one that has only variables and actions.
+fn has_processes(states: &[State]) -> bool {
+    states.iter().any(|state| {
+        state.step.as_ref().is_some_and(|(process, _)| !process.is_empty())
+            || state.components.iter().any(|component| matches!(component.value, ComponentValue::Process(..)))
+    })
 }
 
 /// Writes the first state in full, and for each later state only the components that changed.
@@ -163,6 +175,7 @@ fn write_states(f: &mut fmt::Formatter<'_>, states: &[State]) -> fmt::Result {
     for (n, state) in (1..).zip(states) {
         match &state.step {
             None => writeln!(f, "{n}: initial state")?,
+            Some((process, label)) if process.is_empty() => writeln!(f, "{n}: {label}")?,
             Some((process, label)) => writeln!(f, "{n}: {process} takes {label}")?,
         }
         write!(f, "{}", state.since(earlier))?;

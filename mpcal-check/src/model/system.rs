@@ -9,12 +9,14 @@
 //!
 //! The file also has two branch-free routines on slices that the inner loops of the search share.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use mpcal_values::{EvalError, Value};
 
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
+use crate::model::formula::Formula;
 
 /// A state of the model, as an array of ids. Each element is one *component* of the state, such as a global variable or
 /// a process. The element's id stands for the component's current value.
@@ -83,6 +85,38 @@ pub trait System: Sync {
         Vec::new()
     }
 
+    /// Returns the temporal conjuncts of the specification, such as its fairness. Only behaviours that satisfy all of
+    /// them, and all of [`fairness`](Self::fairness), can violate a liveness property. By default there are none.
+    ///
+    /// With `E` for `ENABLED <<A>>_v` and `S` for `<<A>>_v`, `WF_v(A)` is `[]<>~E \/ []<>S` and `SF_v(A)` is
+    /// `<>[]~E \/ []<>S`.
+    fn temporal_assumptions(&self) -> Vec<Formula> {
+        Vec::new()
+    }
+
+    /// Returns `true` if [`Formula::Holds`] with this index is an action, which [`Worker::holds_on_step`] evaluates.
+    /// By default every predicate is a state predicate, which [`Worker::holds`] evaluates.
+    fn is_step_predicate(&self, predicate: usize) -> bool {
+        let _ = predicate;
+        false
+    }
+
+    /// Returns `true` if breadth-first search must report the failure that a checker would find first if it called
+    /// [`Worker::check_state`] as soon as it discovered a state, as TLC does. Default: `false`.
+    fn checks_states_on_discovery(&self) -> bool {
+        false
+    }
+
+    /// Returns the reason why an evaluation was abandoned, such as a time limit, an interrupt or a memory budget.
+    /// Default: `None`.
+    ///
+    /// A worker that abandons an evaluation returns any [`Failure`], and [`each_initial`](Self::each_initial) any
+    /// error. From then on this method must return `Some`. The search then ignores the failure and ends with an
+    /// incomplete result. It calls this method often, so the method should be cheap.
+    fn stop_reason(&self) -> Option<String> {
+        None
+    }
+
     /// Serializes the tables that map the ids in a state vector to their values. A checkpoint stores these tables, so
     /// that a later run can interpret the saved states and resume the search.
     ///
@@ -112,6 +146,19 @@ pub trait System: Sync {
     ///
     /// Returns `Err` if an initial value cannot be evaluated.
     fn initial(&self) -> Result<Vec<u32>, EvalError>;
+
+    /// Calls `visit` for each initial state, in a deterministic order, until it returns [`ControlFlow::Break`].
+    ///
+    /// The searches use this method, so a system that overrides it need not hold all initial states in memory. `visit`
+    /// may call the methods of a [`Worker`]. The default implementation calls [`initial`](Self::initial).
+    ///
+    /// # Errors
+    ///
+    /// Returns `Err` if an initial value cannot be evaluated.
+    fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
+        let _ = self.initial()?.chunks(self.width().max(1)).try_for_each(visit);
+        Ok(())
+    }
 }
 
 /// The per-thread part of a [`System`]. It computes successors, evaluates predicates and decodes states for display.
@@ -153,6 +200,29 @@ pub trait Worker {
     ///
     /// Returns `Err` if the predicate cannot be evaluated.
     fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure>;
+
+    /// Evaluates an action on the step from `state` to `next`, which are equal for a stuttering step. It is called only
+    /// if [`System::is_step_predicate`] is `true` for `predicate`. The default implementation ignores `next`, and calls
+    /// [`holds`](Self::holds).
+    ///
+    /// # Errors
+    ///
+    /// Returns `Err` if the action cannot be evaluated.
+    fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+        let _ = next;
+        self.holds(state, predicate)
+    }
+
+    /// Checks the invariants in `state` without computing its successors. It is called only if
+    /// [`System::checks_states_on_discovery`] is `true`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the failure that [`steps`](Self::steps) would return for `state` before it looks at any step.
+    fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
+        let _ = state;
+        Ok(())
+    }
 
     /// Tells the liveness checker which fairness conditions cover a step. The step is `action`, taken from `state`.
     ///

@@ -341,7 +341,7 @@ where
     /// failure or deadlock in the block. `from` is the number of states that were dequeued before this block in the
     /// current level.
     fn count(&self, from: usize, expansion: &Expansion) {
-        let (mut generated, mut excluded) = (expansion.steps.as_slice().len() as u64, 0);
+        let (mut generated, mut excluded) = (expansion.steps.as_slice().len() as u64 + expansion.uncounted, 0);
         for (at, (key, status)) in (from..).zip(expansion.keys.iter().zip(&expansion.statuses)) {
             match status {
                 (Ok(StateStatus::Excluded), _) => excluded += 1,

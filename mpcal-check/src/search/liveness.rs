@@ -12,13 +12,13 @@ mod components;
 mod cycle;
 mod tableau;
 
-use std::ops::Not;
 use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
 use self::components::FairComponents;
 use self::tableau::{Tableau, MAX_OPERATORS};
+pub use crate::model::formula::Formula;
 use crate::model::system::{Action, Failure, System};
 use crate::search::graph::Graph;
 
@@ -44,73 +44,6 @@ impl Property {
         Err(EvalError(format!(
             "a conjunct of {name} has {count} temporal operators; at most {MAX_OPERATORS} are supported"
         )))
-    }
-}
-
-/// A formula of linear temporal logic without the next-state operator.
-///
-/// # Examples
-///
-/// ```
-/// use mpcal_check::liveness::Formula;
-///
-/// // `requested ~> granted` abbreviates `[](~requested \/ <>granted)`.
-/// let (requested, granted) = (Formula::Holds(0), Formula::Holds(1));
-/// let expanded = (!requested.clone()).or(granted.clone().eventually()).always();
-/// assert_eq!(requested.leads_to(granted), expanded);
-/// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Formula {
-    /// A state predicate, given by the index that [`Worker::holds`](crate::Worker::holds) receives.
-    Holds(usize),
-    /// The negation `~F`, which `!formula` also builds.
-    Not(Box<Self>),
-    /// The conjunction `F /\ G /\ …`.
-    All(Vec<Self>),
-    /// The formula `[]F`: `F` holds now and at every later time.
-    Always(Box<Self>),
-}
-
-impl Formula {
-    /// Returns `[]self`: this formula always holds.
-    #[must_use]
-    pub fn always(self) -> Self {
-        Self::Always(Box::new(self))
-    }
-
-    /// Returns `<>self`: this formula holds now or at some later time.
-    #[must_use]
-    pub fn eventually(self) -> Self {
-        !(!self).always()
-    }
-
-    /// Returns the disjunction `self \/ other`.
-    #[must_use]
-    pub fn or(self, other: Self) -> Self {
-        !Self::All(vec![!self, !other])
-    }
-
-    /// Returns `self ~> other`: whenever this formula holds, `other` holds then or later.
-    #[must_use]
-    pub fn leads_to(self, other: Self) -> Self {
-        (!self).or(other.eventually()).always()
-    }
-
-    fn operator_count(&self) -> usize {
-        match self {
-            Self::Holds(_) => 0,
-            Self::Not(inner) => inner.operator_count(),
-            Self::All(parts) => parts.iter().map(Self::operator_count).sum(),
-            Self::Always(inner) => 1 + inner.operator_count(),
-        }
-    }
-}
-
-impl Not for Formula {
-    type Output = Self;
-
-    fn not(self) -> Self {
-        Self::Not(Box::new(self))
     }
 }
 
