@@ -9,6 +9,7 @@
 
 mod check;
 mod compiled;
+mod convert;
 mod explain;
 mod explain_trace;
 mod files;
@@ -114,6 +115,7 @@ enum Command {
     Rust(rust::Rust),
     Types(types::Types),
     Fmt(fmt::Fmt),
+    Convert(convert::Convert),
     Explain(explain::Explain),
     ExplainTrace(explain_trace::ExplainTrace),
     Tlc(tlc::Tlc),
@@ -182,6 +184,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Rust(c) => c.run(&config, cli.message_format),
         Command::Types(c) => c.run(&config, cli.message_format),
         Command::Fmt(c) => c.run(&config, cli.message_format),
+        Command::Convert(c) => c.run(&config, cli.message_format),
         Command::Explain(c) => c.run(cli.message_format),
         Command::ExplainTrace(c) => c.run(&config, cli.message_format),
         Command::Tlc(c) => c.run(&config, cli.message_format),

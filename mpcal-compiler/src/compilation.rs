@@ -28,7 +28,6 @@ use crate::base::symbol::Symbol;
 use crate::front::check::Rules;
 use crate::front::configuration::Configuration;
 use crate::front::load::{Loader, ModuleReader};
-use crate::front::options::AlgorithmOptions as PlusCalOptions;
 use crate::ir::normal::{Normal, ReadWriteSet};
 use crate::ir::origins::Origins;
 use crate::ir::resolved::{Model, Role};
@@ -36,6 +35,7 @@ use crate::ir::trees::{CheckableModel, Trees};
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize;
 use crate::syntax::ast::{Block, Module};
+use crate::syntax::options::AlgorithmOptions as PlusCalOptions;
 use crate::syntax::region;
 use crate::syntax::File;
 use crate::tools::names::Names;
@@ -82,6 +82,8 @@ pub struct Options {
 }
 
 /// The compilation of one model, whose results are computed on demand and cached.
+///
+/// The model is the file's MPCal block or, if it has none, its PlusCal algorithm in either syntax.
 ///
 /// Creating a `Compilation` parses the model and the modules that it needs. Every other pass runs when a method first
 /// needs its result. A method that returns an `Option` returns `None` if errors prevent the result.
@@ -235,6 +237,9 @@ impl Compilation {
         ];
         results.into_iter().flatten().flat_map(Diagnostics::iter).cloned().for_each(|d| all.push(d));
         let mut all = all.sorted();
+        if self.tla_is_replaced() {
+            all.retain(|d| d.code != "stale-translation");
+        }
         for d in all.iter_mut().filter(|d| self.options.deny.iter().any(|code| *code == d.code)) {
             d.severity = Severity::Error;
         }
@@ -348,9 +353,13 @@ impl Compilation {
     /// Returns `true` if nothing prevents writing the PlusCal translation of the MPCal block.
     ///
     /// In a file with `PLUSCAL TRANSLATION` markers, the block must translate, and the result must be insertable
-    /// between the markers. In a file without markers, the block must either translate or have no processes.
+    /// between the markers. In a file without markers, the block must either translate or have no processes. A
+    /// plain PlusCal algorithm must translate to TLA+.
     #[must_use]
     pub fn is_translatable(&self) -> bool {
+        if crate::syntax::has_plain_algorithm(self.sources.model()) {
+            return self.tla().is_some();
+        }
         if self.has_markers() {
             return self.rewritten().is_some();
         }
@@ -381,7 +390,9 @@ impl Compilation {
     pub fn checkable_model(&self) -> Option<&CheckableModel> {
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);
-            PlusCalOptions::read(self.sources.model(), out).warn_unchecked_termination(&operators, out);
+            let is_checked =
+                operators.iter().any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
+            PlusCalOptions::read(self.sources.model(), out).warn_unchecked_termination(is_checked, out);
             let mut checkable = self.with_properties(&operators, out)?;
             self.configuration()?.refuse_translated(&checkable.names, out);
             specialize::specialize(&mut checkable.model, &mut checkable.normal);
@@ -468,13 +479,14 @@ impl Compilation {
             // Afterwards, each seam is a variable, two mapping macros and a process.
             crate::front::seam::expand(&mut file.block, &parsed.seams);
             // Afterwards, the processes have the fairness that `PlusCal options` specifies.
-            PlusCalOptions::of(self.sources.model()).apply(&mut file.block);
+            let options = PlusCalOptions::of(self.sources.model());
+            options.apply(&mut file.block);
             // Afterwards, no macro call remains.
-            if !crate::front::expand::expand(&mut file.block, out) {
+            if !crate::syntax::expand::expand(&mut file.block, out) {
                 return None;
             }
-            // Afterwards, a plain uniprocess algorithm has the labels that `pcal.trans` would add.
-            crate::front::label::add(&mut file.block);
+            // Afterwards, a plain algorithm has the labels that `pcal.trans` would add.
+            crate::syntax::label::add(&mut file.block, options.labelling);
             // Afterwards, every name is an id.
             let configuration = &parsed.configuration;
             let model = crate::front::resolve::resolve(
@@ -547,6 +559,7 @@ fn parse(
         let mut configuration =
             configuration.map(|file| crate::front::configuration::parse(file, out)).unwrap_or_default();
         let (mut module, block) = crate::syntax::parse(sources.model(), out);
+        crate::syntax::stale_translation(sources.model()).into_iter().for_each(|warning| out.push(warning));
         let checked = crate::front::root::append(
             &mut module,
             block.as_ref(),

@@ -1,16 +1,13 @@
 //! The front end: from syntax trees to a resolved and checked model.
 //!
 //! [`root`] finds the model behind the input file, [`load`] loads the modules that it needs, and [`configuration`]
-//! parses TLC's `.cfg`. Then [`seam`], [`options`], [`expand`] and [`label`] desugar the MPCal block, [`resolve`]
+//! parses TLC's `.cfg`. Then [`seam`] and the macro expansion of `syntax` desugar the block, [`resolve`]
 //! replaces names by ids, and [`check`] enforces the static rules. `compilation.rs` runs these passes in order.
 
 pub(crate) mod check;
 pub(crate) mod community;
 pub(crate) mod configuration;
-pub(crate) mod expand;
-pub(crate) mod label;
 pub(crate) mod load;
-pub(crate) mod options;
 pub(crate) mod resolve;
 pub(crate) mod root;
 pub(crate) mod seam;

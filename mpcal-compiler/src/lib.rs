@@ -45,6 +45,7 @@ pub use front::load::{Loader, ModuleReader};
 pub use ir::normal::ReadWriteSet;
 pub use middle::recorded;
 pub use syntax::syntax_diagnostics;
+pub use tools::convert::convert;
 pub use tools::format::format;
 pub use tools::{counterexample, names};
 

@@ -3,18 +3,27 @@
 //! A model is a TLA+ module with an MPCal block (`--mpcal Name { … }`) inside one of its comments. The module and the
 //! block are lexed as two token streams over the same text, so all spans point into the file as the user wrote it. The
 //! parser is a recursive descent parser with error recovery, built with nom. No other module depends on nom.
+//!
+//! In a file without an MPCal block, a plain PlusCal algorithm (`--algorithm`) takes the block's place. [`options`],
+//! [`expand`] and [`label`] rewrite the tree of either as `pcal.trans` does.
 
 pub(crate) mod ast;
-mod block;
+pub(crate) mod block;
 mod brackets;
+pub(crate) mod expand;
 mod expr;
+pub(crate) mod header;
+pub(crate) mod label;
 pub(crate) mod lex;
 mod line_endings;
 mod module;
+pub(crate) mod options;
+pub(crate) mod p_syntax;
 pub(crate) mod portability;
 mod proof;
 mod reference;
 pub(crate) mod region;
+mod stale;
 mod stmt;
 mod tokens;
 
@@ -24,7 +33,9 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Source;
 use crate::syntax::ast::{Block, Module};
 
+use header::{Dialect, Header};
 use lex::{lex, LexerOutput, Token};
+pub(crate) use stale::{checksum_comment, stale_translation};
 
 /// The maximum nesting depth of expressions and statements.
 ///
@@ -52,7 +63,7 @@ pub(crate) struct File {
 /// The returned block is `None` if it is missing or its header cannot be parsed. The returned module contains the units
 /// that could be parsed.
 pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> (Module, Option<Block>) {
-    let Some(start) = block_start(source, out) else {
+    let Some(Header { range: Range { start, .. }, dialect }) = usable_header(source, out) else {
         // The missing block is the only error worth reporting, so the module's diagnostics are discarded.
         return (parse_module(source, &mut Diagnostics::default()), None);
     };
@@ -60,10 +71,10 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> (Module, Option<B
     check_only_block(source, start, &block_tokens, out);
     let block = block::parse_block(source, &block_tokens, out);
     // An earlier error has often pointed at the misplaced brace already.
-    if !out.has_errors() {
+    if dialect == Dialect::Mpcal && !out.has_errors() {
         check_end(source, &block_tokens, out);
     }
-    let mut module = if source.text[..start].contains("MODULE") {
+    let mut module = if source.text[..start].contains("MODULE") || lex::module_header(&source.text).is_some() {
         check_comment_markers(source, &block_tokens, out);
         if out.has_errors() {
             // The comment around the block may end earlier than intended, so errors in the module could be spurious.
@@ -78,45 +89,35 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> (Module, Option<B
     (module, block)
 }
 
-/// Returns the byte offset at which the file's MPCal block starts. If the file has no usable block, reports the reason
-/// and returns `None`.
-fn block_start(source: &Source, out: &mut Diagnostics) -> Option<usize> {
-    let Some(start) = find_block(&source.text) else {
-        if let Some(at) = source.text.find("--mpcal ") {
-            let line = source.text[at..].lines().next().unwrap_or("").trim_end().len();
-            out.push(
-                Diagnostic::error("no-block", source.span(at..at + line), "this block has no braces")
-                    .because("PlusCal's P-syntax (`begin … end`) is not supported, only its C-syntax")
-                    .help("write `--mpcal Name {`, and braces for every `begin`, `do` and `then` with its `end`"),
-            );
-            return None;
-        }
-        if let Some(header) = blocks(&source.text, "algorithm").next() {
-            out.push(
-                Diagnostic::error("no-block", source.span(header), "this is a PlusCal algorithm, not an MPCal block")
-                    .because("it is translated by `pcal.trans` alone")
-                    .help("to compile it, write `--mpcal Name {`, and after the block:\n\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION"),
-            );
-            return None;
-        }
-        out.push(
-            Diagnostic::error("no-block", source.span(0..0), "no MPCal block in this file")
+/// Returns the header of the file's block. If the file has no usable block, reports the reason and returns `None`.
+fn usable_header(source: &Source, out: &mut Diagnostics) -> Option<Header> {
+    let Some(header) = header::find(source) else {
+        let line = |at: usize| source.span(at..at + source.text[at..].lines().next().unwrap_or("").trim_end().len());
+        let algorithm = ["--algorithm ", "--fair algorithm "].into_iter().find_map(|words| source.text.find(words));
+        out.push(match (source.text.find("--mpcal "), algorithm) {
+            (Some(at), _) => Diagnostic::error("no-block", line(at), "this block has no braces")
+                .because("an MPCal block is written in C-syntax, not in P-syntax (`begin … end`)")
+                .help("write `--mpcal Name {`, or write `--algorithm Name` and run `mpcal-build convert`"),
+            (None, Some(at)) => Diagnostic::error("no-block", line(at), "no algorithm starts here")
+                .help("write the name and then `{`, `variables`, `process` or `begin`, outside any `\\*` comment"),
+            (None, None) => Diagnostic::error("no-block", source.span(0..0), "no MPCal block in this file")
                 .help("write `--mpcal Name { … }` inside a comment of the module"),
-        );
+        });
         return None;
     };
-    if let Some(module) = lex::module_header(&source.text).filter(|module| *module > start) {
-        let header = headers(&source.text).next().unwrap_or(start..start);
+    // `pcal.trans` accepts an algorithm anywhere in the file.
+    let is_before = |module: &usize| header.dialect == Dialect::Mpcal && *module > header.range.start;
+    if let Some(module) = lex::module_header(&source.text).filter(is_before) {
         let line = source.text[module..].lines().next().unwrap_or("").trim_end().len();
         out.push(
-            Diagnostic::error("no-block", source.span(header), "the block comes before the module")
+            Diagnostic::error("no-block", source.span(header.range), "the block comes before the module")
                 .because("the module and what it extends are not known yet")
                 .and(source.span(module..module + line), "the module starts here")
                 .help("move the block into a comment of the module"),
         );
         return None;
     }
-    Some(start)
+    Some(header)
 }
 
 /// Returns the syntax errors and warnings of a module, including those of its MPCal block if it has one.
@@ -126,7 +127,7 @@ fn block_start(source: &Source, out: &mut Diagnostics) -> Option<usize> {
 pub fn syntax_diagnostics(source: &Source) -> Vec<Diagnostic> {
     crate::base::stack::with_stack(|| {
         let mut out = Diagnostics::default();
-        if has_block(source) {
+        if dialect(source).is_some() {
             parse(source, &mut out);
         } else {
             parse_module(source, &mut out);
@@ -137,7 +138,7 @@ pub fn syntax_diagnostics(source: &Source) -> Vec<Diagnostic> {
 
 /// Parses only the MPCal block of a file, and returns its syntax tree together with its tokens and comments.
 pub(crate) fn parse_block(source: &Source, out: &mut Diagnostics) -> Option<(Block, LexerOutput)> {
-    let start = find_block(&source.text)?;
+    let start = header::find(source)?.range.start;
     let lexed = lex(source, start, lex::LexerStop::BlockEnd, out);
     let block = block::parse_block(source, &lexed, out)?;
     Some((block, lexed))
@@ -147,7 +148,7 @@ pub(crate) fn parse_block(source: &Source, out: &mut Diagnostics) -> Option<(Blo
 pub(crate) fn tokens_of(source: &Source) -> Vec<Token> {
     let mut discarded = Diagnostics::default();
     let mut tokens = lex(source, 0, lex::LexerStop::End, &mut discarded).tokens;
-    if let Some(start) = find_block(&source.text) {
+    if let Some(start) = header::find(source).map(|header| header.range.start) {
         let block = lex(source, start, lex::LexerStop::BlockEnd, &mut discarded).tokens;
         let start = source.span(start..start).start;
         let at = tokens.partition_point(|t| t.span.start < start);
@@ -158,7 +159,17 @@ pub(crate) fn tokens_of(source: &Source) -> Vec<Token> {
 
 /// Returns `true` if the file contains an MPCal block.
 pub(crate) fn has_block(source: &Source) -> bool {
-    find_block(&source.text).is_some()
+    header::mpcal_blocks(&source.text).next().is_some()
+}
+
+/// Returns the language of the file's block, or `None` if the file has neither an MPCal block nor a PlusCal algorithm.
+pub(crate) fn dialect(source: &Source) -> Option<Dialect> {
+    header::find(source).map(|header| header.dialect)
+}
+
+/// Returns `true` if the file contains a PlusCal algorithm and no MPCal block.
+pub(crate) fn has_plain_algorithm(source: &Source) -> bool {
+    dialect(source).is_some_and(|dialect| dialect != Dialect::Mpcal)
 }
 
 /// Parses a text that consists of a single PlusCal algorithm or MPCal block, without a module around it.
@@ -187,51 +198,10 @@ pub(crate) fn parse_translation(source: &Source, region: Range<usize>, module: &
     }
 }
 
-/// Returns the byte offset of the first `--mpcal Name {`.
-fn find_block(text: &str) -> Option<usize> {
-    headers(text).next().map(|header| header.start)
-}
-
-/// Returns the byte range of each `--mpcal Name {` or `--mpcal fair Name {` that is not in a line comment.
-fn headers(text: &str) -> impl Iterator<Item = Range<usize>> + '_ {
-    blocks(text, "mpcal")
-}
-
-/// Strips the opening words of a block header from `text`, and returns the rest, which holds the block's name. Returns
-/// `None` if `text` does not start with those words.
-///
-/// If `keyword` is `mpcal`, the words are `--mpcal` or `--mpcal fair`. If it is `algorithm`, they are `--algorithm` or
-/// `--fair algorithm`.
-fn strip_keyword<'t>(text: &'t str, keyword: &str) -> Option<&'t str> {
-    let word = |text: &'t str, word: &str| text.strip_prefix(word).filter(|rest| rest.starts_with(char::is_whitespace));
-    let rest = text.strip_prefix("--")?;
-    // `pcal.trans` searches the whole file for `--fair`, so an MPCal block puts `fair` after its keyword.
-    let fair = word(rest, "fair").filter(|_| keyword == "algorithm").map(str::trim_start);
-    let rest = word(fair.unwrap_or(rest), keyword)?;
-    // In `--mpcal fair {`, the word `fair` is the name of the block.
-    let named = word(rest.trim_start(), "fair").filter(|rest| !rest.trim_start().starts_with('{'));
-    Some(named.unwrap_or(rest))
-}
-
-/// Finds the headers of the form `--keyword Name {`, such as `--mpcal Bank {` if `keyword` is `mpcal`. Returns the byte
-/// range of each. Headers in line comments are skipped.
-fn blocks<'t>(text: &'t str, keyword: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
-    let starts = text.match_indices("--").filter(move |(at, _)| !text[..*at].ends_with('-'));
-    starts.filter_map(move |(at, _)| {
-        let rest = strip_keyword(&text[at..], keyword)?;
-        let name = lex::skip_trivia(rest);
-        let after = name.trim_start_matches(|c: char| c.is_alphanumeric() || c == '_');
-        let end = text.len() - lex::skip_trivia(after).len();
-        let is_header = rest.len() > name.len() && after.len() < name.len() && text[end..].starts_with('{');
-        let line = text[..at].rsplit('\n').next().unwrap_or_default();
-        (is_header && !line.contains("\\*")).then_some(at..end + 1)
-    })
-}
-
 /// Warns if the file contains a second MPCal block, because only the first block is compiled.
 fn check_only_block(source: &Source, start: usize, block: &LexerOutput, out: &mut Diagnostics) {
     let end = block.tokens.last().map_or(start, |t| source.range(t.span).end);
-    let mut headers = headers(&source.text);
+    let mut headers = header::mpcal_blocks(&source.text).map(|header| header.range);
     let (first, second) = (headers.next(), headers.find(|h| h.start >= end));
     if let (Some(first), Some(second)) = (first, second) {
         out.push(

@@ -1,6 +1,7 @@
-//! Services for editors and the command line: the formatter, the name index, and the conversion of TLC's
+//! Services for editors and the command line: the formatter, the converter from PlusCal, the name index, and the conversion of TLC's
 //! counterexamples into the model's terms.
 
+pub(crate) mod convert;
 pub mod counterexample;
 pub(crate) mod format;
 pub mod names;

@@ -15,7 +15,8 @@ use syn::LitStr;
 ///
 /// The argument is a single string literal, which is one of:
 ///
-/// * the source of a whole TLA+ module or of a bare `--mpcal` block: `mpcal! { r#"--mpcal Counter { … }"# }`;
+/// * the source of a whole TLA+ module or of a bare `--mpcal` or `--algorithm` block:
+///   `mpcal! { r#"--mpcal Counter { … }"# }`;
 /// * the path of a module, relative to the directory of the crate's `Cargo.toml`: `mpcal!("models/counter.tla")`. The
 ///   crate is rebuilt when that file or a module that it extends changes.
 ///
@@ -78,7 +79,7 @@ impl MacroInput {
         let mut config = Config::new();
         config.in_macro(true);
         let directory = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).unwrap_or_default();
-        if text.contains("--mpcal") {
+        if ["--mpcal", "--algorithm", "--fair"].iter().any(|keyword| text.contains(keyword)) {
             // Pad the model with blank lines so that line numbers in diagnostics match those of the Rust file.
             let span = self.0.span().unwrap();
             let text = format!("{}{text}", "\n".repeat(span.line().saturating_sub(1)));

@@ -9,7 +9,8 @@ use mpcal_compiler::Sources;
 
 /// Format the MPCal block of each file in place.
 ///
-/// Comments are preserved, and text outside the `--mpcal` block is not changed.
+/// Comments are preserved, and text outside the `--mpcal` block is not changed. A PlusCal algorithm in C-syntax is
+/// formatted too.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:

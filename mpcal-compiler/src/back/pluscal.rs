@@ -187,7 +187,7 @@ pub(crate) fn prepare(
     }
     // The front end has already applied `PlusCal options (…)`. The options are read again to report their errors, which
     // matter only for output that must agree with `pcal.trans`.
-    crate::front::options::AlgorithmOptions::read(source.model(), out);
+    crate::syntax::options::AlgorithmOptions::read(source.model(), out);
     let scope = scope::FileScope::new(source, &file.module, modules, &file.block);
     let lowered = lower::lower(model, normal, &file.block, &scope, language, out)?;
     Some((lowered, scope))

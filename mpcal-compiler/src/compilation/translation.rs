@@ -11,6 +11,7 @@ use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
 use crate::middle::recorded::{self, TraceSpecification};
 use crate::syntax::ast::Module;
+use crate::syntax::header::{self, Dialect};
 use crate::syntax::portability;
 use crate::syntax::region;
 use crate::syntax::File;
@@ -28,9 +29,20 @@ impl Compilation {
 
     /// Returns the text of the model's file with an up-to-date PlusCal translation. The translation goes between the
     /// markers `BEGIN PLUSCAL TRANSLATION` and `END PLUSCAL TRANSLATION`.
+    ///
+    /// Reports an error if the model is a plain PlusCal algorithm already.
     #[must_use]
     pub fn rewritten(&self) -> Option<&str> {
         let find = |out: &mut Diagnostics| {
+            if let Some(header) = header::find(self.sources.model()).filter(|h| h.dialect != Dialect::Mpcal) {
+                let span = self.sources.model().span(header.range);
+                out.push(
+                    Diagnostic::error("no-block", span, "there is no MPCal block to translate to PlusCal")
+                        .because("this algorithm is plain PlusCal already")
+                        .help("translate it to TLA+ with `mpcal-build tla`, or to MPCal with `mpcal-build convert`"),
+                );
+                return None;
+            }
             let block = self.files()?.0.block.span;
             portability::warn_for_pcal_trans(self.sources.model(), block, self.pluscal()?, out);
             region::replace_region(self.sources.model(), region::PLUSCAL, block, self.pluscal()?, out)
@@ -57,9 +69,15 @@ impl Compilation {
     pub fn rewritten_tla(&self) -> Option<&str> {
         let find = |out: &mut Diagnostics| {
             let block = self.files()?.0.block.span;
-            region::replace_region(self.sources.model(), region::TLA, block, self.tla()?, out)
+            let checksum = crate::syntax::checksum_comment(self.sources.model()).unwrap_or_default();
+            region::replace_region(self.sources.model(), region::TLA, block, &(checksum + self.tla()?), out)
         };
         self.memoize(&self.rewritten_tla, find).ok().map(String::as_str)
+    }
+
+    /// Returns `true` if the caller has obtained a file with a new TLA+ translation, so that the old one is irrelevant.
+    pub(super) fn tla_is_replaced(&self) -> bool {
+        self.rewritten_tla.get().is_some_and(|result| result.ok().is_some())
     }
 
     /// Returns a separate module named `module`, which extends the model's module and contains the [`tla`](Self::tla)

@@ -21,12 +21,12 @@ use crate::base::operators;
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
-use crate::front::options::AlgorithmOptions;
 use crate::ir::resolved::{
     Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, MappingMacro, MappingMacroId, Model, Procedure,
     ProcedureId, Process, Variable, VariableId, VariableKind,
 };
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
+use crate::syntax::options::AlgorithmOptions;
 
 pub(crate) use properties::PropertyScope;
 pub(crate) use stmt::each_expr;

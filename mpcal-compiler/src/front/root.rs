@@ -19,19 +19,23 @@ use crate::syntax::region::{has_markers, TLA};
 /// Finds the file with the MPCal block, which is either `root` itself or a module that `root` extends or instantiates.
 /// Returns that file, and the files that lead from it to `root`.
 ///
-/// Each file in the list comes after the files that it extends. If no MPCal block is found, `root` itself is returned.
+/// Each file in the list comes after the files that it extends. If no MPCal block is found, the search is repeated for a
+/// plain PlusCal algorithm. If that fails too, `root` itself is returned.
 pub(crate) fn find_model(root: Source, loader: &ModuleReader<'_>) -> (Source, Vec<Source>) {
-    let mut cx = ModelFinder { loader, reaches: HashMap::new(), model: None, extensions: Vec::new() };
-    if !syntax::has_block(&root) {
+    let find = |is_model: fn(&Source) -> bool| {
+        let mut cx = ModelFinder { loader, is_model, reaches: HashMap::new(), model: None, extensions: Vec::new() };
         cx.visit(root.clone(), 0);
-    }
-    (cx.model.unwrap_or(root), cx.extensions)
+        Some((cx.model?, cx.extensions))
+    };
+    find(syntax::has_block).or_else(|| find(syntax::has_plain_algorithm)).unwrap_or((root, Vec::new()))
 }
 
 /// A depth-first search for the file that contains the MPCal block. It starts at a root module such as `MC.tla`, and
 /// follows `EXTENDS` and `INSTANCE`.
 struct ModelFinder<'l> {
     loader: &'l ModuleReader<'l>,
+    /// The test for the kind of block that is sought.
+    is_model: fn(&Source) -> bool,
     /// The memoized search result for each visited module. It is `true` if the module contains the MPCal block, or
     /// extends the module that does, directly or indirectly.
     reaches: HashMap<Symbol, bool>,
@@ -41,7 +45,7 @@ struct ModelFinder<'l> {
 
 impl ModelFinder<'_> {
     fn visit(&mut self, source: Source, depth: usize) -> bool {
-        if syntax::has_block(&source) && self.model.is_none() {
+        if (self.is_model)(&source) && self.model.is_none() {
             self.model = Some(source);
             return true;
         }

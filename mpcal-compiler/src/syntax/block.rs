@@ -4,14 +4,16 @@
 //! process. After a syntax error, parsing resumes at the next part.
 
 use nom::branch::alt;
-use nom::combinator::opt;
+use nom::combinator::{cond, opt};
 use nom::multi::separated_list0;
 use nom::sequence::{delimited, preceded, terminated};
 use nom::Parser;
 
 use super::expr::expr;
+use super::header::{self, Dialect};
 use super::lex::{LexerOutput, Token, TokenKind};
 use super::module::definitions;
+use super::p_syntax::{self, Replacement};
 use super::stmt::{arguments, body};
 use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
@@ -21,8 +23,18 @@ use crate::syntax::ast::{
     Procedure, Process, ProcessKind, Seam, Stmt, Variable,
 };
 
-/// Parses an MPCal block, whose declarations may come in any order. Returns `None` if the header is invalid.
+/// Parses an MPCal block or a PlusCal algorithm, whose declarations may come in any order. Returns `None` if the header
+/// is invalid.
 pub(super) fn parse_block(source: &Source, lexed: &LexerOutput, out: &mut Diagnostics) -> Option<Block> {
+    parse_with_replacements(source, lexed, out).map(|(block, _)| block)
+}
+
+/// Parses a block like [`parse_block`], and also returns the replacements that convert it from P-syntax to C-syntax.
+pub(crate) fn parse_with_replacements(
+    source: &Source,
+    lexed: &LexerOutput,
+    out: &mut Diagnostics,
+) -> Option<(Block, Vec<Replacement>)> {
     let block = parts(source, &lexed.tokens, out);
     // An earlier error has often pointed at the missing brace already.
     if let Some(unclosed) = lexed.unclosed.clone().filter(|_| !out.has_errors()) {
@@ -31,7 +43,7 @@ pub(super) fn parse_block(source: &Source, lexed: &LexerOutput, out: &mut Diagno
     block
 }
 
-fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<Block> {
+fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<(Block, Vec<Replacement>)> {
     let cx = ParseContext::new(source);
     let start = Tokens::new(&cx, tokens, true);
     let is_fair = start.is_word("--mpcal") && start.skip(1).is_word("fair") && !start.skip(2).is_symbol("{");
@@ -40,8 +52,9 @@ fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<Blo
         true => alt((terminated(word("--mpcal"), word("fair")), preceded(word("--fair"), word("algorithm")))).parse(i),
         false => alt((word("--mpcal"), word("--algorithm"))).parse(i),
     };
-    let header = (keyword, name, symbol("{")).parse(start);
-    let Ok((mut i, (_, block_name, _))) = header else {
+    let header = header::at(&source.text, source.range(start.here()).start);
+    let is_p_syntax = header.is_some_and(|header| header.dialect == Dialect::PSyntax);
+    let Ok((mut i, (_, block_name, _))) = (keyword, name, cond(!is_p_syntax, symbol("{"))).parse(start) else {
         start.report_farthest();
         cx.finish(out);
         return None;
@@ -60,6 +73,11 @@ fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<Blo
         seams: Vec::new(),
         span: start.span_to(start.skip(tokens.len())),
     };
+    if is_p_syntax {
+        let replacements = p_syntax::parse(i, &mut block);
+        cx.finish(out);
+        return Some((block, replacements));
+    }
     loop {
         if i.is_symbol("}") || i.raw_first().is_none() {
             break;
@@ -77,7 +95,7 @@ fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<Blo
         }
     }
     cx.finish(out);
-    Some(block)
+    Some((block, Vec::new()))
 }
 
 /// The keywords that start a top-level declaration of a block.
@@ -201,13 +219,13 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
 }
 
 /// Creates the only process of a uniprocess algorithm, whose body has no `process` header.
-fn uniprocess(block: &Block, fairness: Fairness, body: Vec<Stmt>, span: Span, whole: Span) -> Process {
+pub(super) fn uniprocess(block: &Block, fairness: Fairness, body: Vec<Stmt>, span: Span, whole: Span) -> Process {
     let kind = ProcessKind::Plain(Vec::new(), body);
     Process { name: block.name.clone(), fairness, selves: Initial::None, kind, span, whole }
 }
 
 /// Parses an optional `fair` or `fair+`.
-fn fairness(i: Tokens<'_>) -> (Tokens<'_>, Fairness) {
+pub(super) fn fairness(i: Tokens<'_>) -> (Tokens<'_>, Fairness) {
     match i.is_word("fair") {
         true if i.skip(1).is_symbol("+") => (i.skip(2), Fairness::Strong),
         true => (i.skip(1), Fairness::Weak),
@@ -219,7 +237,7 @@ fn skip_fairness(i: Tokens<'_>) -> Tokens<'_> {
     fairness(i).0
 }
 
-fn semicolons(mut i: Tokens<'_>) -> Tokens<'_> {
+pub(super) fn semicolons(mut i: Tokens<'_>) -> Tokens<'_> {
     while i.is_symbol(";") {
         i = i.skip(1);
     }
@@ -234,7 +252,7 @@ fn macro_(start: Tokens<'_>) -> Res<'_, Macro> {
 }
 
 /// Parses a parameter list: `(ref x[_], y, z = 1)`.
-fn parameters(i: Tokens<'_>) -> Res<'_, Vec<Parameter>> {
+pub(super) fn parameters(i: Tokens<'_>) -> Res<'_, Vec<Parameter>> {
     delimited(symbol("("), separated_list0(symbol(","), parameter), symbol(")")).parse(i)
 }
 
@@ -280,7 +298,7 @@ fn variables(i: Tokens<'_>) -> Res<'_, Vec<Variable>> {
     }
 }
 
-fn variable(i: Tokens<'_>) -> Res<'_, Variable> {
+pub(super) fn variable(i: Tokens<'_>) -> Res<'_, Variable> {
     let (i, found) = name(i)?;
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);

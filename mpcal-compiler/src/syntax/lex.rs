@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::{OPERATORS, PUNCTUATION};
 use crate::base::source::{Source, Span};
+use crate::syntax::header::{self, Dialect};
 use crate::syntax::portability::{is_portable_space, warn_spaces, warn_stray_return};
 
 /// The kind of a token.
@@ -57,7 +58,7 @@ pub(crate) struct LexerOutput {
 pub(crate) enum LexerStop {
     /// The text is a TLA+ module. The lexer stops at the `====` that ends the module.
     End,
-    /// Lex an MPCal or PlusCal block, up to the `}` that matches its first `{`.
+    /// Lex an MPCal or PlusCal block, up to the `}` that matches its first `{`, or up to `end algorithm` in P-syntax.
     BlockEnd,
     /// The text is neither a module nor a block, such as a TLC configuration. The lexer stops at the end of the text.
     TextEnd,
@@ -177,7 +178,19 @@ impl<'s> Lexer<'s, '_> {
         self.advance(bytes);
     }
 
+    /// Returns `true` if the last two tokens are `end algorithm`.
+    fn is_after_algorithm(&self) -> bool {
+        let last = self.tokens.iter().rev().map(|token| self.source.slice(token.span));
+        last.take(2).eq(["algorithm", "end"])
+    }
+
     fn run(&mut self, until: LexerStop) {
+        let header = if until == LexerStop::BlockEnd { header::at(self.text, self.at) } else { None };
+        let dialect = header.map_or(Dialect::Mpcal, |header| header.dialect);
+        let block = if dialect == Dialect::Mpcal { "the MPCal block" } else { "the algorithm" };
+        let is_p_syntax = dialect == Dialect::PSyntax;
+        let missing =
+            if is_p_syntax { "`end algorithm` is missing before this" } else { "a `}` is missing before this" };
         if until == LexerStop::BlockEnd {
             // `--mpcal` and `--algorithm` are single tokens.
             let keyword = self.rest().find(|c: char| c.is_whitespace()).unwrap_or(self.rest().len());
@@ -200,8 +213,8 @@ impl<'s> Lexer<'s, '_> {
                 self.comment();
             } else if in_comment && rest.starts_with("*)") {
                 self.unclosed = Some(
-                    Diagnostic::error("unclosed", self.span(2), "the comment ends inside the MPCal block")
-                        .because("a `}` is missing before this"),
+                    Diagnostic::error("unclosed", self.span(2), format!("the comment ends inside {block}"))
+                        .because(missing),
                 );
                 return;
             } else if rest.starts_with("\\*") {
@@ -221,6 +234,9 @@ impl<'s> Lexer<'s, '_> {
                 self.string(until);
             } else if is_word(c) {
                 self.word_or_number();
+                if is_p_syntax && self.is_after_algorithm() {
+                    return;
+                }
             } else if SETS.contains(&c) {
                 self.push(TokenKind::Word, c.len_utf8());
             } else if let Some(length) = step(rest).filter(|_| until == LexerStop::End) {
@@ -248,7 +264,7 @@ impl<'s> Lexer<'s, '_> {
                 self.symbol(c);
                 match self.tokens.last().map(|t| t.kind) {
                     Some(TokenKind::Symbol("{")) => depth += 1,
-                    Some(TokenKind::Symbol("}")) if until == LexerStop::BlockEnd => {
+                    Some(TokenKind::Symbol("}")) if until == LexerStop::BlockEnd && !is_p_syntax => {
                         depth = depth.saturating_sub(1);
                         if depth == 0 {
                             return;
@@ -260,10 +276,8 @@ impl<'s> Lexer<'s, '_> {
         }
         if until == LexerStop::BlockEnd {
             let end = self.source.end();
-            self.unclosed = Some(
-                Diagnostic::error("unclosed", end, "the file ends inside the MPCal block")
-                    .because("a `}` is missing before this"),
-            );
+            self.unclosed =
+                Some(Diagnostic::error("unclosed", end, format!("the file ends inside {block}")).because(missing));
         }
     }
 

@@ -1,6 +1,6 @@
 //! The constructors of [`Source`]. They need the lexer to decide whether a lone CR ends a line.
 
-use super::find_block;
+use super::header;
 use super::lex::{self, lex};
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::{DecodeError, Source};
@@ -30,7 +30,7 @@ impl Source {
 /// Such a file does not appear to use CR as its line ending, so the text after the CR stays part of the comment, and
 /// the lexer warns about it. Outside the block the compiler follows SANY, which ends a line at any CR.
 fn has_only_stray_returns(source: &Source) -> bool {
-    let Some(start) = find_block(&source.text) else { return false };
+    let Some(start) = header::find(source).map(|header| header.range.start) else { return false };
     let block = lex(source, start, lex::LexerStop::BlockEnd, &mut Diagnostics::default());
     let comments = block.comments.iter().map(|span| source.slice(*span)).filter(|text| text.starts_with("\\*"));
     let stray_count = comments.filter(|text| text.trim_end().contains('\r')).count();

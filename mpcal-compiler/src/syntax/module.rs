@@ -89,7 +89,7 @@ fn separator(i: Tokens<'_>) -> Res<'_, ()> {
 /// them are optional.
 pub(super) fn definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
     let mut units = Vec::new();
-    while i.first().is_some() && !i.is_symbol("}") {
+    while i.first().is_some() && !i.is_symbol("}") && !(i.is_word("end") && i.skip(1).is_word("define")) {
         let (rest, found) = unit(i)?;
         units.push(found);
         i = rest;

@@ -53,7 +53,7 @@ pub(crate) fn warn_legacy_strings(source: &Source, out: &mut Diagnostics) {
     if source.legacy_characters().next().is_none() {
         return;
     }
-    let tokens = match syntax::has_block(source) || lex::module_header(&source.text).is_some() {
+    let tokens = match syntax::dialect(source).is_some() || lex::module_header(&source.text).is_some() {
         true => tokens_of(source),
         false => lex::lex(source, 0, LexerStop::TextEnd, &mut Diagnostics::default()).tokens,
     };

@@ -13,8 +13,8 @@ pub(crate) const GENERATED: &str = "\\* Written by `mpcal-build tla`";
 /// the marker comments that begin and end it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Region {
-    begin: &'static str,
-    end: &'static str,
+    pub(crate) begin: &'static str,
+    pub(crate) end: &'static str,
 }
 
 /// The part of a model's file that holds the plain PlusCal generated from the MPCal block. This part lies inside a TLA+

@@ -78,7 +78,7 @@ fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
 }
 
 /// The keywords that start a statement, as candidates for a spelling suggestion.
-const KEYWORDS: &[&str] =
+pub(super) const KEYWORDS: &[&str] =
     &["assert", "await", "call", "either", "goto", "if", "print", "return", "skip", "when", "while", "with", "yield"];
 
 /// Returns the first token of the next statement, skipping the statement's label if it has one.
@@ -133,7 +133,7 @@ fn boxed(i: Tokens<'_>) -> Res<'_, Box<Stmt>> {
 }
 
 /// Parses an optional label: `name:`, `name:+` or `name:-`.
-fn label(i: Tokens<'_>) -> Res<'_, Option<Label>> {
+pub(super) fn label(i: Tokens<'_>) -> Res<'_, Option<Label>> {
     let is_label = i.first().is_some_and(|t| t.kind == TokenKind::Word)
         && i.second().is_some_and(|t| t.kind == TokenKind::Symbol(":"));
     if !is_label {
@@ -151,7 +151,8 @@ fn label(i: Tokens<'_>) -> Res<'_, Option<Label>> {
     Ok((i, Some(Label { name: found, modifier })))
 }
 
-fn unlabelled(i: Tokens<'_>) -> Res<'_, StmtKind> {
+/// Parses a statement that follows its label, if it has one.
+pub(super) fn unlabelled(i: Tokens<'_>) -> Res<'_, StmtKind> {
     if i.is_symbol("{") {
         return body.map(StmtKind::Block).parse(i);
     }
@@ -253,7 +254,7 @@ fn with(i: Tokens<'_>) -> Res<'_, StmtKind> {
     Ok((i, StmtKind::With(bindings, inner)))
 }
 
-fn with_binding(i: Tokens<'_>) -> Res<'_, WithBinding> {
+pub(super) fn with_binding(i: Tokens<'_>) -> Res<'_, WithBinding> {
     let (i, bound) = name(i)?;
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);

@@ -7,7 +7,7 @@
 //!
 //! Formatting is idempotent. As a safeguard, the result is parsed again and compared with the original.
 
-mod equivalence;
+pub(super) mod equivalence;
 mod printer;
 mod shift;
 mod span_insensitive;
@@ -20,6 +20,7 @@ use crate::syntax::ast::{
     Archetype, Argument, Block, Expr, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name, Parameter,
     Procedure, Process, ProcessKind, Seam, Variable,
 };
+use crate::syntax::header::{self, Dialect};
 use crate::syntax::{self, lex::LexerOutput};
 
 use equivalence::is_equivalent;
@@ -28,7 +29,8 @@ use printer::{Gap, Printer};
 /// The maximum line length in characters. A line that the formatter cannot break may be longer.
 const WIDTH: usize = 100;
 
-/// Returns the text of `source` with its MPCal block formatted. The text outside the block is unchanged.
+/// Returns the text of `source` with its MPCal block formatted. The text outside the block is unchanged. A PlusCal
+/// algorithm in C-syntax is formatted like an MPCal block.
 ///
 /// # Errors
 ///
@@ -46,6 +48,12 @@ const WIDTH: usize = 100;
 /// ```
 pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
     with_stack(|| {
+        if let Some(header) = header::find(source).filter(|header| header.dialect == Dialect::PSyntax) {
+            let error = Diagnostic::error("no-block", source.span(header.range), "only C-syntax can be formatted")
+                .because("this algorithm is written in P-syntax")
+                .help("rewrite it as an MPCal block with `mpcal-build convert`, or leave it as it is");
+            return Err(vec![error]);
+        }
         let mut out = Diagnostics::default();
         let Some((block, lexed)) = syntax::parse_block(source, &mut out) else {
             // The full parser reports why there is no block to format.

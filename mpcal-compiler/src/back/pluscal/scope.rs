@@ -260,7 +260,7 @@ fn collect_bound_in_expr(e: &Expr, out: &mut NameSources) {
     let bindings = |list: &[Binding], out: &mut NameSources| add(list.iter().flat_map(|b| &b.names), out);
     // `walk` needs mutable access, so it runs on a copy.
     let mut copy = e.clone();
-    crate::front::expand::walk(&mut copy, &mut |kind| match kind {
+    crate::syntax::expand::walk(&mut copy, &mut |kind| match kind {
         ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => bindings(std::slice::from_ref(b), out),
         ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => bindings(list, out),
         ExprKind::Lambda(list, _) => add(list.iter(), out),

@@ -36,7 +36,7 @@ fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics 
     let mut out = Diagnostics::default();
     let Some(mut block) = crate::syntax::parse_algorithm(sources.model(), &mut out) else { return out };
     reject_mpcal_constructs(&block, &mut out);
-    if out.has_errors() || !crate::front::expand::expand(&mut block, &mut out) {
+    if out.has_errors() || !crate::syntax::expand::expand(&mut block, &mut out) {
         return out;
     }
     let mut own = own.clone();

@@ -358,6 +358,6 @@ pub(crate) fn each_expr<'s>(s: &'s Stmt, f: &mut dyn FnMut(&'s Expr)) {
 /// Returns `true` if `value` contains `@`.
 fn mentions_old_value(value: &ast::Expr) -> bool {
     let mut found = false;
-    crate::front::expand::walk(&mut value.clone(), &mut |kind| found |= matches!(kind, ast::ExprKind::At));
+    crate::syntax::expand::walk(&mut value.clone(), &mut |kind| found |= matches!(kind, ast::ExprKind::At));
     found
 }

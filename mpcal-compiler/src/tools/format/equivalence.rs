@@ -5,7 +5,7 @@ use crate::syntax::ast::{Block, ProcessKind, Stmt, StmtKind};
 use crate::tools::format::span_insensitive::without_spans;
 
 /// Returns `true` if two blocks have the same syntax tree and the same comments, ignoring white space.
-pub(super) fn is_equivalent(one: (&Source, &Block, &[Span]), other: (&Source, &Block, &[Span])) -> bool {
+pub(crate) fn is_equivalent(one: (&Source, &Block, &[Span]), other: (&Source, &Block, &[Span])) -> bool {
     let comments = |(source, _, comments): (&Source, &Block, &[Span])| -> Vec<String> {
         comments.iter().map(|c| source.slice(*c).split_whitespace().collect::<Vec<_>>().join(" ")).collect()
     };

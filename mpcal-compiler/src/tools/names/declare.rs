@@ -5,11 +5,11 @@ use std::collections::HashMap;
 use super::{Declaration, DeclarationId, Kind, Names};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
-use crate::front::expand::children;
 use crate::syntax::ast::{
     Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process, ProcessKind, Stmt, StmtKind,
     Unit, Variable,
 };
+use crate::syntax::expand::children;
 
 /// Adds to `names` the declarations of the model and of the modules that it depends on.
 pub(super) fn collect_declarations(

@@ -1,8 +1,8 @@
 //! Automatic labelling, which inserts the labels that `pcal.trans` would add.
 //!
-//! This pass runs after macro expansion, and applies only to a plain uniprocess algorithm without any label. It adds
-//! `Lbl_1`, `Lbl_2`, … at the start of each body, at every `while`, after a statement that ends a step, and before a
-//! second assignment to a variable in the same step.
+//! This pass runs after macro expansion. It applies to a uniprocess algorithm without any label, and to any algorithm
+//! with the option `-label`. It adds `Lbl_1`, `Lbl_2`, … at the start of each body, at every `while`, after a statement
+//! that ends a step, and before a second assignment to a variable in the same step.
 
 use std::collections::HashSet;
 
@@ -10,11 +10,20 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Initial, Label, Name, ProcessKind, Stmt, StmtKind};
 
-/// Inserts the labels that `pcal.trans` would add to an unlabelled algorithm. Does nothing if the algorithm already has
-/// a label, or declares processes or archetypes.
-pub(crate) fn add(block: &mut Block) {
-    let alone = matches!(&block.processes[..], [p] if matches!(p.selves, Initial::None));
-    if !alone || !block.archetypes.is_empty() || bodies(block).into_iter().flatten().any(has_label) {
+/// The options that control automatic labelling.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Labelling {
+    /// `true` to add the missing labels even if the algorithm has labels or processes.
+    pub(crate) is_forced: bool,
+    /// The prefix of the added labels, if it is not `Lbl_`.
+    pub(crate) root: Option<Symbol>,
+}
+
+/// Inserts the labels that `pcal.trans` would add. An added label has an empty span at the start of its statement.
+pub(crate) fn add(block: &mut Block, labelling: Labelling) {
+    let is_uniprocess = matches!(&block.processes[..], [p] if matches!(p.selves, Initial::None));
+    let taken: HashSet<Symbol> = bodies(block).into_iter().flat_map(labels).map(|label| label.name.text).collect();
+    if !block.archetypes.is_empty() || !(labelling.is_forced || is_uniprocess && taken.is_empty()) {
         return;
     }
     let own: Assigned = block
@@ -23,20 +32,25 @@ pub(crate) fn add(block: &mut Block) {
         .flat_map(|p| p.parameters.iter().map(|p| &p.name).chain(p.variables.iter().map(|v| &v.name)))
         .map(|n| n.text)
         .collect();
-    let mut cx = Adder { count: 0, own, procedure: None };
-    for p in &mut block.procedures {
-        cx.procedure = Some(p.name.text);
-        cx.body(&mut p.body);
-    }
-    cx.procedure = None;
+    let root = labelling.root.unwrap_or_else(|| Symbol::from("Lbl_"));
+    let mut cx = Adder { count: 0, root, taken, own, procedure: None };
+    let mut all: Vec<_> = block.procedures.iter_mut().map(|p| (Some(p.name.text), &mut p.body)).collect();
+    let procedure_count = all.len();
     for p in &mut block.processes {
         if let ProcessKind::Plain(_, body) = &mut p.kind {
-            cx.body(body);
+            all.push((None, body));
         }
+    }
+    // `pcal.trans` numbers the labels of processes before those of procedures, but those of a single body after them.
+    all.rotate_left(if is_uniprocess { 0 } else { procedure_count });
+    for (procedure, body) in all {
+        cx.procedure = procedure;
+        cx.body(body);
     }
 }
 
-fn bodies(block: &Block) -> Vec<&[Stmt]> {
+/// Returns the bodies of the procedures and plain processes of `block`.
+pub(crate) fn bodies(block: &Block) -> Vec<&[Stmt]> {
     let processes = block.processes.iter().filter_map(|p| match &p.kind {
         ProcessKind::Plain(_, body) => Some(&body[..]),
         ProcessKind::Instance(_) => None,
@@ -44,27 +58,39 @@ fn bodies(block: &Block) -> Vec<&[Stmt]> {
     block.procedures.iter().map(|p| &p.body[..]).chain(processes).collect()
 }
 
-fn has_label(s: &Stmt) -> bool {
-    s.label.is_some()
-        || match &s.kind {
-            StmtKind::If(_, a, b) => has_label(a) || b.as_deref().is_some_and(has_label),
-            StmtKind::While(_, s) | StmtKind::With(_, s) => has_label(s),
-            StmtKind::Either(list) | StmtKind::Block(list) => list.iter().any(has_label),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => false,
-            StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) => false,
-            StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => false,
-        }
+/// Returns the statements that are nested directly inside `s`.
+pub(crate) fn inner(s: &Stmt) -> Vec<&Stmt> {
+    match &s.kind {
+        StmtKind::If(_, a, b) => std::iter::once(&**a).chain(b.as_deref()).collect(),
+        StmtKind::While(_, s) | StmtKind::With(_, s) => vec![s],
+        StmtKind::Either(list) | StmtKind::Block(list) => list.iter().collect(),
+        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => Vec::new(),
+        StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) => Vec::new(),
+        StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => Vec::new(),
+    }
 }
 
-/// Appends the statements of `list` to `out` in order, flattening nested blocks.
-fn flat<'s>(list: &'s mut [Stmt], out: &mut Vec<&'s mut Stmt>) {
+/// Returns the labels in `body`, in source order.
+pub(crate) fn labels(body: &[Stmt]) -> Vec<&Label> {
+    let (mut found, mut todo) = (Vec::new(), body.iter().rev().collect::<Vec<_>>());
+    while let Some(s) = todo.pop() {
+        found.extend(&s.label);
+        todo.extend(inner(s).into_iter().rev());
+    }
+    found
+}
+
+/// Appends the statements of `list` to `out` in order, flattening nested blocks. Each comes with a flag that is `true`
+/// if it has a label, or starts a block that has one. `is_labelled` is that flag for the block around `list`.
+fn flat<'s>(list: &'s mut [Stmt], mut is_labelled: bool, out: &mut Vec<(&'s mut Stmt, bool)>) {
     for s in list {
+        let is_labelled = std::mem::take(&mut is_labelled) || s.label.is_some();
         if matches!(s.kind, StmtKind::Block(_)) {
             if let StmtKind::Block(list) = &mut s.kind {
-                flat(list, out);
+                flat(list, is_labelled, out);
             }
         } else {
-            out.push(s);
+            out.push((s, is_labelled));
         }
     }
 }
@@ -83,6 +109,9 @@ struct ListContext {
 
 struct Adder {
     count: usize,
+    root: Symbol,
+    /// The labels that the author wrote.
+    taken: HashSet<Symbol>,
     /// The parameters and local variables of all procedures. When labels are placed, a `return` counts as an assignment
     /// to all of them.
     own: Assigned,
@@ -95,11 +124,11 @@ impl Adder {
     }
 
     fn label(&mut self, s: &mut Stmt) {
-        if s.label.is_none() {
+        while s.label.is_none() {
             self.count += 1;
             let at = Span { start: s.span.start, end: s.span.start };
-            let name = Name { text: Symbol::from(format!("Lbl_{}", self.count)), span: at };
-            s.label = Some(Label { name, modifier: None });
+            let name = Name { text: Symbol::from(format!("{}{}", self.root, self.count)), span: at };
+            s.label = (!self.taken.contains(&name.text)).then_some(Label { name, modifier: None });
         }
     }
 
@@ -111,23 +140,27 @@ impl Adder {
     fn list(&mut self, list: &mut [Stmt], context: ListContext, before: &Assigned) -> (bool, Assigned) {
         let (mut assigned, mut needed, mut labelled) = (before.clone(), context.first, false);
         let mut statements = Vec::new();
-        flat(list, &mut statements);
+        flat(list, false, &mut statements);
         let mut statements = statements.into_iter().peekable();
         let mut calls = false;
-        while let Some(s) = statements.next() {
-            if calls && matches!(s.kind, StmtKind::Return | StmtKind::Goto(_)) {
+        while let Some((s, has_label)) = statements.next() {
+            if calls && !has_label && matches!(s.kind, StmtKind::Return | StmtKind::Goto(_)) {
                 // `call P(); return` and `call P(); goto l` count as one statement.
                 calls = false;
                 continue;
             }
             calls = matches!(s.kind, StmtKind::Call(..));
             let mut changed = self.changed(s);
-            if let Some(next) = statements.peek().filter(|next| calls && matches!(next.kind, StmtKind::Return)) {
+            if let Some((next, false)) =
+                statements.peek().filter(|(next, _)| calls && matches!(next.kind, StmtKind::Return))
+            {
                 changed.extend(self.changed(next));
             }
             let again = changed.iter().any(|v| assigned.contains(v));
-            if (needed || again || matches!(s.kind, StmtKind::While(..))) && !context.in_with {
-                self.label(s);
+            if (has_label || needed || again || matches!(s.kind, StmtKind::While(..))) && !context.in_with {
+                if !has_label {
+                    self.label(s);
+                }
                 labelled = true;
                 assigned.clear();
             }
@@ -153,7 +186,9 @@ impl Adder {
                     assigned = inside;
                     // `pcal.trans` considers only the variables that were assigned before the enclosing list.
                     if !context.in_with && assigned.iter().any(|v| before.contains(v)) {
-                        self.label(s);
+                        if !has_label {
+                            self.label(s);
+                        }
                         labelled = true;
                         assigned.clear();
                     }

@@ -7,8 +7,8 @@
 use crate::base::diagnostic::{nearest, Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::Role;
 use crate::syntax::ast::{Block, Fairness, Initial};
+use crate::syntax::label::Labelling;
 
 /// The settings from a file's `PlusCal options (…)` statement that affect the algorithm's meaning, such as its
 /// fairness.
@@ -20,6 +20,8 @@ pub(crate) struct AlgorithmOptions {
     /// `true` if `-noDoneDisjunct` is given: `Next` then lacks the disjunct `Terminating`, so termination is a
     /// deadlock.
     pub(crate) no_done_disjunct: bool,
+    /// The effect of `-label` and `-labelRoot`, which apply only to a plain PlusCal algorithm.
+    pub(crate) labelling: Labelling,
 }
 
 /// An option that sets the fairness of all processes.
@@ -54,17 +56,26 @@ impl AlgorithmOptions {
     pub(crate) fn read(source: &Source, out: &mut Diagnostics) -> Self {
         let mut options = Self::default();
         let mut words = words(source, out).into_iter();
+        let is_plain = words.len() > 0 && super::has_plain_algorithm(source);
         while let Some(word) = words.next() {
-            options.add(word, &mut words, out);
+            options.add(word, &mut words, is_plain, out);
         }
         options
     }
 
-    fn add<'s>(&mut self, (word, span): Word<'s>, rest: &mut impl Iterator<Item = Word<'s>>, out: &mut Diagnostics) {
+    fn add<'s>(
+        &mut self,
+        (word, span): Word<'s>,
+        rest: &mut impl Iterator<Item = Word<'s>>,
+        is_plain: bool,
+        out: &mut Diagnostics,
+    ) {
         let mut argument = |what: &str, is_valid: fn(&str) -> bool, out: &mut Diagnostics| {
-            if !rest.next().is_some_and(|(text, _)| is_valid(text)) {
+            let found = rest.next().map(|(text, _)| text).filter(|text| is_valid(text));
+            if found.is_none() {
                 out.push(Diagnostic::error(CODE, span, format!("option `{word}` must be followed by {what}")));
             }
+            found
         };
         let ineffective = |help: &str| {
             Diagnostic::warning(CODE, span, format!("option `{word}` has no effect"))
@@ -83,11 +94,18 @@ impl AlgorithmOptions {
             "lineWidth" if word.starts_with('-') => {
                 argument("a number of at least 60", |text| text.parse().is_ok_and(|width: i32| width >= 60), out);
             }
-            "version" => argument("a version from 1.5 to 1.12", is_supported_version, out),
+            "version" => {
+                argument("a version from 1.5 to 1.12", is_supported_version, out);
+            }
+            "label" if is_plain => self.labelling.is_forced = true,
             "label" => out.push(ineffective("remove it; a variable may be assigned several times after one label")),
             "labelRoot" => {
-                argument("a name", |text| text.starts_with(|c: char| c.is_ascii_alphabetic()), out);
-                out.push(ineffective("remove it; added labels are named `Lbl_1`, `Lbl_2` and so on"));
+                let root = argument("a name", is_label_root, out);
+                if is_plain {
+                    self.labelling.root = root.map(Symbol::from);
+                } else {
+                    out.push(ineffective("remove it; added labels are named `Lbl_1`, `Lbl_2` and so on"));
+                }
             }
             "spec" | "myspec" => {
                 rest.next();
@@ -124,8 +142,7 @@ impl AlgorithmOptions {
 
     /// Warns if the option `-termination` is given but the configuration does not check the property `Termination`.
     /// `pcal.trans` would add that property to the configuration.
-    pub(crate) fn warn_unchecked_termination(&self, checked: &[(Role, Symbol, Span)], out: &mut Diagnostics) {
-        let is_checked = checked.iter().any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
+    pub(crate) fn warn_unchecked_termination(&self, is_checked: bool, out: &mut Diagnostics) {
         if let Some(span) = self.termination.filter(|_| !is_checked) {
             out.push(
                 Diagnostic::warning(CODE, span, "termination is not checked")
@@ -155,6 +172,10 @@ impl AlgorithmOptions {
         }
         block.fair = option == FairnessOption::WeakNext || block.fair && option != FairnessOption::Unfair;
     }
+}
+
+fn is_label_root(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Returns `true` if `text` is a PlusCal version number that `pcal.trans` translates in the same way as the current

@@ -1,0 +1,271 @@
+//! The parser for PlusCal's P-syntax, which has keywords such as `begin` and `end if` in place of braces.
+//!
+//! It builds the tree that the same algorithm has in C-syntax with braces around every body. It also records the
+//! [`Replacement`]s that turn the text into that C-syntax. Parsing stops at the first syntax error.
+
+use nom::branch::alt;
+use nom::combinator::opt;
+use nom::multi::separated_list0;
+use nom::sequence::{delimited, preceded};
+use nom::Parser;
+
+use super::block::{fairness, parameters, semicolons, uniprocess, variable};
+use super::expr::expr;
+use super::lex::{Token, TokenKind};
+use super::module::definitions;
+use super::stmt::{self, label, unlabelled, with_binding};
+use super::tokens::{measure_height, name, nested, record_height, symbol, word, Res, Tokens};
+use crate::base::source::Span;
+use crate::syntax::ast::{Block, Expr, Initial, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable};
+
+/// An edit of the source: a span, and the text to put in its place. An empty span inserts the text.
+pub(crate) type Replacement = (Span, &'static str);
+
+/// The keywords that end a list of statements or variables, because they cannot start an item of either.
+const DELIMITERS: [&str; 14] = [
+    "end",
+    "else",
+    "elsif",
+    "or",
+    "begin",
+    "do",
+    "then",
+    "define",
+    "macro",
+    "procedure",
+    "process",
+    "fair",
+    "variable",
+    "variables",
+];
+
+/// Parses the declarations that follow the name of an algorithm, and adds them to `block`. Returns the replacements
+/// that convert them to C-syntax, in source order.
+pub(super) fn parse(i: Tokens<'_>, block: &mut Block) -> Vec<Replacement> {
+    let mut parser = PSyntax { replacements: Vec::new(), statement_start: None };
+    parser.insert_after(block.name.span, " {");
+    if parser.algorithm(i, block).is_err() {
+        i.report_misspelt(parser.statement_start, stmt::KEYWORDS);
+    }
+    parser.replacements
+}
+
+/// The state of the parser, which never backtracks over a keyword.
+struct PSyntax {
+    replacements: Vec<Replacement>,
+    /// The first token of the simple statement that is being parsed. After an error, it may be a misspelt keyword.
+    statement_start: Option<Token>,
+}
+
+impl PSyntax {
+    /// Parses `keyword`, which is written as `braces` in C-syntax.
+    fn keyword<'a>(&mut self, i: Tokens<'a>, keyword: &'static str, braces: &'static str) -> Res<'a, Span> {
+        let (i, span) = word(keyword)(i)?;
+        self.replacements.push((span, braces));
+        Ok((i, span))
+    }
+
+    /// Parses `end` and the keyword that names the construct, as in `end while`.
+    fn end<'a>(&mut self, i: Tokens<'a>, construct: &'static str) -> Res<'a, Span> {
+        let (i, span) = self.keyword(i, "end", "}")?;
+        Ok((self.keyword(i, construct, "")?.0, span))
+    }
+
+    fn insert_after(&mut self, span: Span, text: &'static str) {
+        self.replacements.push((Span { start: span.end, end: span.end }, text));
+    }
+
+    fn algorithm<'a>(&mut self, mut i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
+        loop {
+            (i, ()) = match i.first().map_or("", |token| i.text(token)) {
+                "variable" | "variables" => variables(i).map(|(i, list)| (i, block.variables.extend(list)))?,
+                "define" => self.define(i, block)?,
+                "macro" => self.macro_(i).map(|(i, found)| (i, block.macros.push(found)))?,
+                "procedure" => self.procedure(i).map(|(i, found)| (i, block.procedures.push(found)))?,
+                _ if fairness(i).0.is_word("process") => {
+                    self.process(i).map(|(i, found)| (i, block.processes.push(found)))?
+                }
+                _ if block.processes.is_empty() => {
+                    for keyword in ["variables", "define", "macro", "procedure", "process"] {
+                        let _ = fairness(i).0.fail::<()>(keyword);
+                    }
+                    return self.single_body(i, block);
+                }
+                _ => {
+                    let _ = i.fail::<()>("process");
+                    return self.end(i, "algorithm").map(|(i, _)| (i, ()));
+                }
+            };
+            i = semicolons(i);
+        }
+    }
+
+    /// Parses the body of a uniprocess algorithm, whose `end algorithm` closes both the body and the algorithm.
+    fn single_body<'a>(&mut self, start: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
+        let (i, fairness) = fairness(start);
+        let (i, _) = self.keyword(i, "begin", "{")?;
+        let (i, body) = self.statements(i)?;
+        let (i, _) = self.keyword(i, "end", "}")?;
+        block.processes.push(uniprocess(block, fairness, body, start.here(), start.span_to(i)));
+        Ok((self.keyword(i, "algorithm", "}")?.0, ()))
+    }
+
+    fn define<'a>(&mut self, i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
+        let (i, open) = self.keyword(i, "define", "define {")?;
+        let (i, units) = definitions(i)?;
+        let (i, close) = self.end(i, "define")?;
+        block.definitions.extend(units);
+        block.definition_spans.push(Span { start: open.end, end: close.start });
+        Ok((i, ()))
+    }
+
+    fn macro_<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Macro> {
+        let names = delimited(symbol("("), separated_list0(symbol(","), name), symbol(")"));
+        let (i, (name, parameters)) = (name, names).parse(start.skip(1))?;
+        let (i, body) = self.body(i, "macro")?;
+        Ok((i, Macro { name, parameters, body, whole: start.span_to(i) }))
+    }
+
+    fn procedure<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Procedure> {
+        let (i, (name, parameters, variables)) = (name, parameters, variables).parse(start.skip(1))?;
+        let (i, body) = self.body(i, "procedure")?;
+        Ok((i, Procedure { name, parameters, variables, body, whole: start.span_to(i) }))
+    }
+
+    fn process<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Process> {
+        let (i, fairness) = fairness(start);
+        let (i, _) = self.keyword(i, "process", "process (")?;
+        let value = preceded(symbol("="), expr).map(Initial::Value);
+        let element = preceded(symbol("\\in"), expr).map(Initial::Element);
+        let (i, (name, selves)) = (name, alt((value, element))).parse(i)?;
+        let span = start.span_to(i);
+        self.insert_after(span, ")");
+        let (i, locals) = variables(i)?;
+        let (i, body) = self.body(i, "process")?;
+        let kind = ProcessKind::Plain(locals, body);
+        Ok((i, Process { name, fairness, selves, kind, span, whole: start.span_to(i) }))
+    }
+
+    /// Parses `begin … end construct`.
+    fn body<'a>(&mut self, i: Tokens<'a>, construct: &'static str) -> Res<'a, Vec<Stmt>> {
+        let (i, _) = self.keyword(i, "begin", "{")?;
+        let (i, list) = self.statements(i)?;
+        Ok((self.end(i, construct)?.0, list))
+    }
+
+    /// Parses statements up to the next delimiter. The last statement needs no semicolon.
+    fn statements<'a>(&mut self, i: Tokens<'a>) -> Res<'a, Vec<Stmt>> {
+        nested(i, |mut i| {
+            let mut list = Vec::new();
+            while !is_delimiter(i) {
+                let (start, label) = label(i)?;
+                let (rest, kind) = nested(start, |i| self.statement(i))?;
+                list.push(Stmt { label, kind, span: start.span_to(rest) });
+                i = if is_delimiter(rest) { rest } else { semicolons(symbol(";")(rest)?.0) };
+                self.statement_start = None;
+            }
+            Ok((i, list))
+        })
+    }
+
+    /// Parses `keyword` and the statements after it as one block.
+    fn branch<'a>(&mut self, start: Tokens<'a>, keyword: &'static str, braces: &'static str) -> Res<'a, Stmt> {
+        let (i, _) = self.keyword(start, keyword, braces)?;
+        let (i, list) = self.statements(i)?;
+        Ok((i, Stmt { label: None, kind: StmtKind::Block(list), span: start.span_to(i) }))
+    }
+
+    fn statement<'a>(&mut self, i: Tokens<'a>) -> Res<'a, StmtKind> {
+        match i.first().map_or("", |token| i.text(token)) {
+            "if" => self.if_chain(i),
+            "while" => {
+                let (i, condition) = expr(self.keyword(i, "while", "while (")?.0)?;
+                let (i, body) = self.branch(i, "do", ") {")?;
+                Ok((self.end(i, "while")?.0, StmtKind::While(condition, Box::new(body))))
+            }
+            "either" => {
+                let (mut i, first) = self.branch(i, "either", "either {")?;
+                let mut arms = vec![first];
+                while arms.len() == 1 || i.is_word("or") {
+                    let (rest, arm) = self.branch(i, "or", "} or {")?;
+                    arms.push(arm);
+                    i = rest;
+                }
+                Ok((self.end(i, "either")?.0, StmtKind::Either(arms)))
+            }
+            "with" => self.with(i),
+            _ if is_delimiter(i) || i.is_symbol("{") => i.fail("a statement"),
+            _ => {
+                self.statement_start = i.first();
+                unlabelled(i)
+            }
+        }
+    }
+
+    fn with<'a>(&mut self, i: Tokens<'a>) -> Res<'a, StmtKind> {
+        let (mut i, _) = self.keyword(i, "with", "with (")?;
+        let mut bindings = Vec::new();
+        loop {
+            let (rest, (binding, separator)) = (with_binding, opt(alt((symbol(";"), symbol(","))))).parse(i)?;
+            bindings.push(binding);
+            i = rest;
+            if separator.is_none() || i.is_word("do") {
+                break;
+            }
+        }
+        let (i, body) = self.branch(i, "do", ") {")?;
+        Ok((self.end(i, "with")?.0, StmtKind::With(bindings, Box::new(body))))
+    }
+
+    /// Parses `if c then …` or `elsif c then …`.
+    fn guarded<'a>(&mut self, i: Tokens<'a>) -> Res<'a, (Expr, Stmt)> {
+        let (keyword, braces) = if i.is_word("if") { ("if", "if (") } else { ("elsif", "} else if (") };
+        let (i, condition) = expr(self.keyword(i, keyword, braces)?.0)?;
+        let (i, then) = self.branch(i, "then", ") {")?;
+        Ok((i, (condition, then)))
+    }
+
+    /// Parses an `if` statement. A chain of `elsif` is parsed in a loop, so it does not count as nesting.
+    fn if_chain<'a>(&mut self, start: Tokens<'a>) -> Res<'a, StmtKind> {
+        let (mut i, mut arms, mut height) = (start, Vec::new(), 0);
+        while arms.is_empty() || i.is_word("elsif") {
+            let (read, inside) = measure_height(i, |i| self.guarded(i));
+            let (rest, arm) = read?;
+            height = height.max(inside + arms.len() as u16);
+            arms.push((i, arm));
+            record_height(rest, height.max(arms.len() as u16))?;
+            i = rest;
+        }
+        let mut otherwise = None;
+        if i.is_word("else") {
+            let (read, inside) = measure_height(i, |i| self.branch(i, "else", "} else {"));
+            let (rest, last) = read?;
+            record_height(rest, height.max(inside + arms.len() as u16))?;
+            (i, otherwise) = (rest, Some(Box::new(last)));
+        }
+        let (rest, _) = self.end(i, "if")?;
+        let statement = arms.into_iter().rev().fold(otherwise, |otherwise, (from, (condition, then))| {
+            let kind = StmtKind::If(condition, Box::new(then), otherwise);
+            Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest) }))
+        });
+        statement.map_or_else(|| start.fail("if"), |statement| Ok((rest, statement.kind)))
+    }
+}
+
+fn is_delimiter(i: Tokens<'_>) -> bool {
+    i.first().is_some_and(|token| token.kind == TokenKind::Word && DELIMITERS.contains(&i.text(token)))
+}
+
+/// Parses zero or more declarations such as `variables x = 1, y \in S; z`.
+fn variables(mut i: Tokens<'_>) -> Res<'_, Vec<Variable>> {
+    let mut list = Vec::new();
+    while i.is_word("variable") || i.is_word("variables") {
+        i = i.skip(1);
+        while !is_delimiter(i) {
+            let (rest, found) = variable(i)?;
+            list.push(found);
+            i = if is_delimiter(rest) { rest } else { alt((symbol(";"), symbol(","))).parse(rest)?.0 };
+        }
+    }
+    Ok((i, list))
+}
