@@ -238,8 +238,13 @@ impl Translation<'_> {
             let is_same = self.named(action).any(|found| spelling.settle(spelling.effects(&found.body)) == expected);
             require(is_same, *span, || format!("the step `{}` is different or missing there", label.text))?;
         }
-        let is_action =
-            |d: &&Definition| self.spelling.effects(&d.body).first() == Some(&self.spelling.at(&d.name.text));
+        // The action of a label starts with `pc[…] = "label"`.
+        let is_action = |d: &&Definition| {
+            let Some(ExprKind::Infix("=", _, right)) = conjuncts(&d.body).first().map(|e| &e.kind) else {
+                return false;
+            };
+            matches!(right.kind, ExprKind::String(label) if label == d.name.text)
+        };
         let count = definitions(self.units).filter(is_action).count();
         require(!has_pc || count == steps.len(), block.name.span, || {
             format!("the translation has {count} labels, and this algorithm has {}", steps.len())

@@ -269,6 +269,8 @@ impl<'s> Spelling<'s> {
             ("stack", _) if self.is_local("stack") => {
                 return_label(value).iter().map(|label| self.push(label)).collect()
             }
+            // The translator writes `x' = x` in place of a short `UNCHANGED`.
+            _ if self.text(value) == target => Vec::new(),
             _ => vec![Effect::Assign(target.clone(), self.text(value))],
         }
     }
