@@ -1,6 +1,60 @@
 //! The operators of the standard and community modules that are implemented in Rust.
 
-use crate::spec::Builtin;
+use crate::machine::{Eval, Machine, Operator};
+use crate::spec::{Builtin, NativeId};
+use crate::value::ValueId;
+
+/// An operator that is implemented by a Rust function.
+pub(crate) struct Native {
+    pub(crate) module: &'static str,
+    pub(crate) name: &'static str,
+    /// The arity of each parameter. There are at most [`MAX_PARAMETERS`].
+    pub(crate) parameters: &'static [usize],
+    pub(crate) effect: Effect,
+    pub(crate) passing: Passing,
+    /// The implementation. It receives the value arguments and the operator arguments as two lists, each in order. Its
+    /// result may be symbolic.
+    pub(crate) run: fn(&mut Machine, &[ValueId], &[Operator]) -> Eval,
+}
+
+pub(crate) const MAX_PARAMETERS: usize = 12;
+
+/// The constraints on when and how often a native operator is evaluated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    /// The result depends only on the arguments, and costs about as much as a memo table lookup.
+    Cheap,
+    /// The result depends only on the arguments, and is worth memoizing.
+    Pure,
+    /// Every use is evaluated, as for `Print` and `RandomElement`. As in TLC, a constant definition without parameters
+    /// is still evaluated only once.
+    Impure,
+    /// Every use is evaluated, and none is constant, as for `TLCGet`. A specification with such an operator is checked
+    /// on one thread, and keeps track of [`Machine::level`].
+    Stateful,
+}
+
+/// The form in which a native operator receives its value arguments.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Passing {
+    /// [Forced](Machine::force): explicit, unless infinite or too large.
+    Forced,
+    /// Possibly symbolic, but not as places.
+    Symbolic,
+    /// Unevaluated: each argument is an [`Operator`] without parameters.
+    ByName,
+}
+
+/// The native operators, in one table for each file.
+const TABLES: &[&[Native]] = &[];
+
+fn natives() -> impl Iterator<Item = &'static Native> {
+    TABLES.iter().copied().flatten()
+}
+
+pub(crate) fn native(id: NativeId) -> &'static Native {
+    natives().nth(usize::from(id.0)).expect("an id comes from the tables")
+}
 
 /// An operator of a module that the evaluator implements itself, as TLC's Java overrides do.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +72,9 @@ pub struct LibraryOperator {
 
 /// Returns every operator that the evaluator implements for a module.
 pub fn operators() -> impl Iterator<Item = LibraryOperator> {
-    CORE.iter().map(|&(module, name, parameters, builtin)| LibraryOperator { module, name, parameters, builtin })
+    let natives = (0..).zip(natives()).map(|(id, n)| (n.module, n.name, n.parameters, Builtin::Native(NativeId(id))));
+    let all = CORE.iter().copied().chain(natives);
+    all.map(|(module, name, parameters, builtin)| LibraryOperator { module, name, parameters, builtin })
 }
 
 /// The operators that the compiler generates special code for, each with its module, name and parameters.

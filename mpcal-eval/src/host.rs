@@ -1,0 +1,48 @@
+//! [`Host`], the evaluator's only access to the world outside the specification.
+
+/// The services that operators such as `Print`, `JsonDeserialize` and `IOExec` need.
+///
+/// By default, a host discards printed text, has no environment variables and refuses everything else.
+pub trait Host: Send + Sync {
+    /// Prints one line for `Print` or `PrintT`.
+    fn print(&self, line: &str) {
+        let _ = line;
+    }
+
+    /// Returns the content of the file at `path`.
+    ///
+    /// # Errors
+    /// Returns a message if the file cannot or must not be read.
+    fn read_file(&self, path: &str) -> Result<Vec<u8>, String> {
+        Err(format!("cannot read {path}: this check has no access to files"))
+    }
+
+    /// Writes `bytes` to the file at `path`, after its current content if `append` is `true`.
+    ///
+    /// # Errors
+    /// Returns a message if the file cannot or must not be written.
+    fn write_file(&self, path: &str, bytes: &[u8], append: bool) -> Result<(), String> {
+        let _ = (bytes, append);
+        Err(format!("cannot write {path}: this check has no access to files"))
+    }
+
+    /// Returns the names and values of the environment variables.
+    fn environment(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// Runs `command`, a program followed by its arguments, with additional environment variables. Returns its exit
+    /// code, its standard output and its standard error.
+    ///
+    /// # Errors
+    /// Returns a message if the command cannot or must not be run.
+    fn run(&self, command: &[String], environment: &[(String, String)]) -> Result<(i32, String, String), String> {
+        let _ = environment;
+        Err(format!("cannot run {command:?}: this check may not run commands"))
+    }
+}
+
+/// The host with the default behaviour.
+pub(crate) struct NoHost;
+
+impl Host for NoHost {}

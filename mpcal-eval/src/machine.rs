@@ -1,0 +1,350 @@
+//! [`Machine`], the registers and caches in which one thread runs compiled code, and the operations on its values.
+//!
+//! A failed operation stores its [`Error`] in the machine and returns the zero-sized [`Failed`], so that every result
+//! fits in two registers.
+
+mod code;
+mod functions;
+mod layout;
+mod membership;
+mod memo;
+mod run;
+mod sets;
+mod state;
+mod symbolic;
+
+use std::sync::Arc;
+
+use foldhash::HashMap;
+
+pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
+pub(crate) use self::layout::{Layout, Shape};
+pub(crate) use self::memo::{MemoTables, Site};
+pub(crate) use self::run::Run;
+pub use self::run::{Options, Statistics};
+use self::sets::OperationCache;
+pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
+pub(crate) use self::symbolic::{Size, MAX_ELEMENTS};
+use crate::spec::{Dialect, Location};
+use crate::value::{Kind, SharedValues, Store, ValueId};
+
+/// An evaluation that has no result.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Error {
+    /// The class of the error.
+    pub kind: ErrorKind,
+    /// The description of the error, without its location.
+    pub message: String,
+    /// The innermost term whose evaluation failed, if it is known.
+    pub location: Option<Location>,
+}
+
+/// The class of an [`Error`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ErrorKind {
+    /// A term has no value, such as `Head(<<>>)`.
+    Evaluation,
+    /// The condition of an `Assert` is false.
+    Assertion,
+    /// The evaluation was abandoned because of a time limit, an interrupt or the memory budget.
+    Stopped,
+}
+
+impl Error {
+    pub(crate) fn new(message: impl Into<String>, location: Option<Location>) -> Self {
+        Self { kind: ErrorKind::Evaluation, message: message.into(), location }
+    }
+}
+
+/// Proof that an operation has failed, and has stored its [`Error`] in the machine.
+#[derive(Debug)]
+pub(crate) struct Failed(());
+
+pub(crate) type Eval<T = ValueId> = Result<T, Failed>;
+
+/// The amount of [work](Machine::work) between two checks of the time and memory limits.
+const CHECK_INTERVAL: u64 = 1 << 14;
+
+/// The number of stack bytes that an evaluation may use: half the stack size of the checker's threads.
+const MAX_STACK_BYTES: usize = 64 << 20;
+
+/// The mutable state of evaluation on one thread.
+#[derive(Clone)]
+pub(crate) struct Machine {
+    pub(crate) store: Store,
+    /// The items of the collections that are being built. An operation pushes items, and then a method such as
+    /// [`finish_set`](Self::finish_set) pops them.
+    pub(crate) stack: Vec<ValueId>,
+    /// The value of each bound name. Every binder has its own index, and only a recursive call saves and restores them.
+    pub(crate) locals: Vec<ValueId>,
+    /// The cached value of each lazy argument and `LET` definition.
+    pub(crate) cells: Vec<LazyCell>,
+    saved_locals: Vec<ValueId>,
+    saved_cells: Vec<LazyCell>,
+    /// The cached value of each constant term that was too expensive to evaluate during compilation.
+    pub(crate) constants: Vec<ValueId>,
+    pub(crate) closures: Vec<Arc<Closure>>,
+    pub(crate) state: Registers,
+    pub(crate) memo: MemoTables,
+    operations: OperationCache,
+    /// The explicit sets `a..b` for small bounds, or [`ValueId::NONE`] where they have not been built.
+    intervals: Vec<ValueId>,
+    pub(crate) shared: SharedValues,
+    pub(crate) run: Arc<Run>,
+    pub(crate) random: fastrand::Rng,
+    /// The value of `TLCGet("level")` in the current state: 1 for an initial state, and 0 outside any state.
+    pub(crate) level: u32,
+    /// `true` while steps are computed a second time, for display. Operators must then print and write nothing.
+    pub(crate) is_replaying: bool,
+    /// The work done so far, in units of roughly one loop iteration.
+    pub(crate) work: u64,
+    next_check: u64,
+    /// The value of `work` at which the evaluation is abandoned.
+    work_limit: u64,
+    stack_base: usize,
+    error: Option<Error>,
+    /// The errors of the arguments that could not be evaluated, by the index of the local that is their parameter.
+    deferred: HashMap<u32, Error>,
+}
+
+fn stack_address() -> usize {
+    let marker = 0_u8;
+    std::ptr::from_ref(&marker).addr()
+}
+
+impl Machine {
+    pub(crate) fn new(store: Store, shared: SharedValues, run: Arc<Run>, variables: Vec<Arc<str>>) -> Self {
+        Self {
+            store,
+            stack: Vec::new(),
+            locals: Vec::new(),
+            cells: Vec::new(),
+            saved_locals: Vec::new(),
+            saved_cells: Vec::new(),
+            constants: Vec::new(),
+            closures: Vec::new(),
+            state: Registers::new(Arc::new(Layout::unsplit(variables))),
+            memo: MemoTables::default(),
+            operations: OperationCache::default(),
+            intervals: Vec::new(),
+            shared,
+            random: fastrand::Rng::with_seed(run.options.seed),
+            run,
+            level: 0,
+            is_replaying: false,
+            work: 0,
+            next_check: CHECK_INTERVAL,
+            work_limit: u64::MAX,
+            stack_base: 0,
+            error: None,
+            deferred: HashMap::default(),
+        }
+    }
+
+    /// Runs `work` as an outermost evaluation, and returns its error by value.
+    #[inline]
+    pub(crate) fn enter<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Result<T, Error> {
+        self.stack_base = stack_address();
+        work(self).map_err(|failed| {
+            self.stack.clear();
+            self.take_error(failed)
+        })
+    }
+
+    /// Runs `work` like [`enter`](Self::enter), but abandons it after `budget` units of work.
+    pub(crate) fn enter_bounded<T>(
+        &mut self,
+        budget: u64,
+        work: impl FnOnce(&mut Self) -> Eval<T>,
+    ) -> Result<T, Error> {
+        self.work_limit = self.work.saturating_add(budget);
+        self.next_check = self.next_check.min(self.work_limit);
+        let result = self.enter(work);
+        self.work_limit = u64::MAX;
+        result
+    }
+
+    /// Records an evaluation error with this message.
+    #[cold]
+    pub(crate) fn fail(&mut self, message: impl Into<String>) -> Failed {
+        self.raise(Error::new(message, None))
+    }
+
+    #[cold]
+    pub(crate) fn fail_as(&mut self, kind: ErrorKind, message: impl Into<String>) -> Failed {
+        self.raise(Error { kind, ..Error::new(message, None) })
+    }
+
+    #[cold]
+    pub(crate) fn raise(&mut self, error: Error) -> Failed {
+        self.error = Some(error);
+        Failed(())
+    }
+
+    /// Records that `value` is not of the kind that `expected` names, such as "a set".
+    #[cold]
+    pub(crate) fn mismatch(&mut self, expected: &str, value: ValueId) -> Failed {
+        let text = self.excerpt(value);
+        self.fail(format!("expected {expected}, found {text}"))
+    }
+
+    /// Returns the text of a value for a message.
+    pub(crate) fn excerpt(&mut self, value: ValueId) -> String {
+        let value = self.resolve(value).unwrap_or(value);
+        self.store.excerpt(value)
+    }
+
+    /// Gives the recorded error this location, unless it has one.
+    #[cold]
+    pub(crate) fn locate(&mut self, failed: Failed, location: Location) -> Failed {
+        if let Some(error) = &mut self.error {
+            error.location.get_or_insert(location);
+        }
+        failed
+    }
+
+    #[cold]
+    fn take_error(&mut self, _: Failed) -> Error {
+        self.error.take().expect("a failure records its error")
+    }
+
+    /// Runs `work` and returns its error, if any, by value. An abandoned evaluation is not caught.
+    #[inline]
+    pub(crate) fn catch<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Eval<Result<T, Error>> {
+        let depth = self.stack.len();
+        match work(self) {
+            Ok(value) => Ok(Ok(value)),
+            Err(failed) => match self.take_error(failed) {
+                error if error.kind == ErrorKind::Stopped => Err(self.raise(error)),
+                error => {
+                    self.stack.truncate(depth);
+                    Ok(Err(error))
+                }
+            },
+        }
+    }
+
+    /// Evaluates the argument for the parameter `local`. If that fails, the result is [`ValueId::NONE`], and the error
+    /// is raised only when the parameter is used.
+    #[inline]
+    pub(crate) fn argument(&mut self, code: &Code, local: u32) -> Eval {
+        Ok(self.catch(|m| code.run(m))?.unwrap_or_else(|error| {
+            self.deferred.insert(local, error);
+            ValueId::NONE
+        }))
+    }
+
+    #[cold]
+    fn raise_deferred(&mut self, local: u32) -> Failed {
+        let error = self.deferred.get(&local).cloned();
+        self.raise(error.unwrap_or_else(|| Error::new("an argument has no value", None)))
+    }
+
+    /// Counts one unit of work, and fails if a limit has been reached. Every loop and recursion must call this.
+    #[inline(always)]
+    pub(crate) fn tick(&mut self) -> Eval<()> {
+        self.work += 1;
+        if self.work >= self.next_check {
+            return self.check_limits();
+        }
+        Ok(())
+    }
+
+    #[cold]
+    fn check_limits(&mut self) -> Eval<()> {
+        self.next_check = (self.work + CHECK_INTERVAL).min(self.work_limit);
+        let reason = if self.work >= self.work_limit {
+            Some("the evaluation is too expensive".to_owned())
+        } else {
+            self.run.stop_reason(&self.store, &self.shared.store)
+        };
+        reason.map_or(Ok(()), |reason| Err(self.fail_as(ErrorKind::Stopped, reason)))
+    }
+
+    /// Counts one unit of work like [`tick`](Self::tick), and fails if the evaluation has used too much stack.
+    #[inline]
+    pub(crate) fn descend(&mut self) -> Eval<()> {
+        if self.stack_base.abs_diff(stack_address()) > MAX_STACK_BYTES {
+            return Err(self.fail("the recursion is too deep for the stack: check that it has a base case"));
+        }
+        self.tick()
+    }
+
+    #[inline(always)]
+    pub(crate) fn as_boolean(&mut self, value: ValueId) -> Eval<bool> {
+        match value.0.wrapping_sub(ValueId::FALSE.0) {
+            0 => Ok(false),
+            1 => Ok(true),
+            _ => Err(self.mismatch("a Boolean", value)),
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn as_integer(&mut self, value: ValueId) -> Eval<i64> {
+        match value.as_small() {
+            Some(number) => Ok(number),
+            None => self.as_large_integer(value),
+        }
+    }
+
+    #[cold]
+    fn as_large_integer(&mut self, value: ValueId) -> Eval<i64> {
+        let value = self.resolve(value)?;
+        self.store.as_integer(value).ok_or_else(|| self.mismatch("an integer", value))
+    }
+
+    /// Returns the text of a forced string.
+    pub(crate) fn as_string(&mut self, value: ValueId) -> Eval<Arc<str>> {
+        match value.kind() {
+            Kind::String => Ok(self.store.name(value).clone()),
+            _ => Err(self.mismatch("a string", value)),
+        }
+    }
+
+    /// Returns the integer `number`, and fails if it is beyond the integers of the dialect.
+    #[inline(always)]
+    pub(crate) fn integer(&mut self, number: i64) -> Eval {
+        match ValueId::small(number) {
+            Some(value) => Ok(value),
+            None => self.large_integer(number),
+        }
+    }
+
+    #[cold]
+    fn large_integer(&mut self, number: i64) -> Eval {
+        if self.store.dialect == Dialect::Tlc && i32::try_from(number).is_err() {
+            return Err(self.fail(format!("integer overflow: {number} does not fit in 32 bits")));
+        }
+        Ok(self.store.integer(number))
+    }
+
+    /// Evaluates `one = other`, and fails if TLC refuses to compare the values.
+    #[inline(always)]
+    pub(crate) fn equal(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        if one.is_same_scalar_kind(other) && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values()) {
+            return Ok(one == other);
+        }
+        self.equal_compound(one, other)
+    }
+
+    fn equal_compound(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        if one == other {
+            return Ok(true);
+        }
+        if one.is_lazy() || other.is_lazy() {
+            return self.equal_lazy(one, other);
+        }
+        match self.store.incomparable_parts(one, other) {
+            None => Ok(false),
+            Some((one, other)) => Err(self.incomparable(one, other)),
+        }
+    }
+
+    #[cold]
+    pub(crate) fn incomparable(&mut self, one: ValueId, other: ValueId) -> Failed {
+        let (one, other) = (self.excerpt(one), self.excerpt(other));
+        self.fail(format!("{one} and {other} cannot be compared"))
+    }
+}

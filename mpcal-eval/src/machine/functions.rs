@@ -1,0 +1,115 @@
+//! Building functions, and the operators `f[x]`, `DOMAIN` and `EXCEPT`.
+
+use super::{Eval, Failed, Machine};
+use crate::value::{Symbolic, ValueId};
+
+impl Machine {
+    /// Pops the forced items of the stack from `start` on, and returns the function with this shape and these values.
+    #[inline]
+    pub(crate) fn finish_function(&mut self, shape: ValueId, start: usize) -> ValueId {
+        self.count_interning(start);
+        let function = self.store.function(shape, &self.stack[start..]);
+        self.stack.truncate(start);
+        function
+    }
+
+    /// Pops the forced items of the stack from `start` on, and returns their sequence.
+    #[inline]
+    pub(crate) fn finish_sequence(&mut self, start: usize) -> ValueId {
+        self.finish_function(ValueId::SEQUENCE, start)
+    }
+
+    /// Returns `value` as an explicit function, and fails if it is none or is too large to build.
+    #[inline]
+    pub(crate) fn explicit_function(&mut self, value: ValueId) -> Eval {
+        match self.force(value)? {
+            function if function.is_function() => Ok(function),
+            other if self.store.form(other) == Some(Symbolic::Function) => {
+                Err(self.mismatch("a function with a domain that can be enumerated", other))
+            }
+            other => Err(self.mismatch("a function", other)),
+        }
+    }
+
+    /// Returns `value` as an explicit function with the domain `1..n`, and fails if it is none.
+    #[inline]
+    pub(crate) fn explicit_sequence(&mut self, value: ValueId) -> Eval {
+        match self.force(value)? {
+            sequence if self.store.is_sequence(sequence) => Ok(sequence),
+            other => Err(self.mismatch("a sequence", other)),
+        }
+    }
+
+    /// Evaluates `function[key]` for a forced key. The function and the result may be lazy.
+    #[inline(always)]
+    pub(crate) fn apply(&mut self, function: ValueId, key: ValueId) -> Eval {
+        if function.is_function() {
+            if let Some(value) = self.store.lookup(function, key) {
+                return Ok(value);
+            }
+        } else if let Some(place) = function.as_place() {
+            return self.apply_place(place, key);
+        }
+        self.apply_slowly(function, key)
+    }
+
+    #[cold]
+    fn apply_slowly(&mut self, function: ValueId, key: ValueId) -> Eval {
+        if self.store.form(function) == Some(Symbolic::Function) {
+            if let Some(explicit) = self.store.forced(function) {
+                return self.apply(explicit, key);
+            }
+            if self.contains(self.store.item(function, 0), key)? {
+                return self.call_closure(function, key);
+            }
+        } else if !function.is_function() {
+            let (key, value) = (self.excerpt(key), self.excerpt(function));
+            return Err(self.fail(format!("{value} is not a function, so it cannot be applied to {key}")));
+        }
+        Err(self.outside_domain(function, key))
+    }
+
+    #[cold]
+    pub(crate) fn outside_domain(&mut self, function: ValueId, key: ValueId) -> Failed {
+        let (key, function) = (self.excerpt(key), self.excerpt(function));
+        self.fail(format!("{key} is not in the domain of {function}"))
+    }
+
+    /// Evaluates `DOMAIN function`. The function and the result may be lazy.
+    pub(crate) fn domain(&mut self, function: ValueId) -> Eval {
+        let (shape, len) = match self.split_shape(function) {
+            Some(split) => split,
+            None if self.store.form(function) == Some(Symbolic::Function) => return Ok(self.store.item(function, 0)),
+            None => {
+                let function = self.explicit_function(function)?;
+                (self.store.shape(function), self.store.len(function))
+            }
+        };
+        Ok(if shape == ValueId::SEQUENCE { self.interval(1, len as i64) } else { shape })
+    }
+
+    /// Evaluates `[function EXCEPT ![k1][k2]… = new]`. The forced keys are on the stack in the range `from..to`, and `new`
+    /// computes the forced replacement from the old part. A key outside the domain leaves the function unchanged.
+    pub(crate) fn except(
+        &mut self,
+        function: ValueId,
+        [from, to]: [usize; 2],
+        new: &impl Fn(&mut Self, ValueId) -> Eval,
+    ) -> Eval {
+        if from == to {
+            return new(self, function);
+        }
+        let function = self.explicit_function(function)?;
+        let (shape, len) = (self.store.shape(function), self.store.len(function));
+        let Some(at) = self.store.key_position(shape, len, self.stack[from]) else { return Ok(function) };
+        let old = self.store.item(function, at);
+        let value = self.except(old, [from + 1, to], new)?;
+        if value == old {
+            return Ok(function);
+        }
+        let start = self.stack.len();
+        self.stack.extend_from_slice(self.store.items(function));
+        self.stack[start + at] = value;
+        Ok(self.finish_function(shape, start))
+    }
+}

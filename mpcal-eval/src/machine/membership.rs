@@ -1,0 +1,175 @@
+//! The tests `x \in S` and `S \subseteq T`, which follow the form of a symbolic set and never enumerate it.
+
+use super::sets::Operation;
+use super::{Eval, Machine};
+use crate::spec::Dialect;
+use crate::value::{Kind, Symbolic, ValueId};
+
+impl Machine {
+    /// Evaluates `element \in set`. Either value may be lazy.
+    #[inline(always)]
+    pub(crate) fn contains(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
+        if !set.is_set() || element.is_lazy() {
+            return self.contains_lazy(set, element);
+        }
+        if self.store.position(set, element).is_some() {
+            return Ok(true);
+        }
+        match self.store.items(set).last() {
+            Some(last) if last.kind() != element.kind() => self.reject_beside(*last, element),
+            _ => Ok(false),
+        }
+    }
+
+    /// Returns `false`, or fails if TLC cannot compare `element` with `member`, an element of the set that is searched.
+    #[cold]
+    fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
+        if self.store.dialect == Dialect::Rust || self.store.are_comparable_kinds(member, element) {
+            return Ok(false);
+        }
+        Err(self.incomparable(element, member))
+    }
+
+    /// Returns `false` for an element of another kind than those of the symbolic set, or fails if TLC does.
+    #[cold]
+    fn reject(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
+        if self.store.dialect == Dialect::Rust || element.kind() == Kind::Model {
+            return Ok(false);
+        }
+        let (set, element) = (self.excerpt(set), self.excerpt(element));
+        Err(self.fail(format!("cannot test whether {element} is in {set}: the elements are of another kind")))
+    }
+
+    fn contains_lazy(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
+        let set = self.as_set(set)?;
+        let Some(form) = self.store.form(set) else {
+            let element = self.force(element)?;
+            return if element.is_lazy() {
+                Ok(self.store.position(set, element).is_some())
+            } else {
+                self.contains(set, element)
+            };
+        };
+        if !(element.is_set() || element.is_function()) || self.store.reads_state(set) {
+            return self.matches(set, form, element);
+        }
+        let compute = |m: &mut Self| m.matches(set, form, element).map(ValueId::boolean);
+        Ok(self.cached(Operation::Contains, [set, element], compute)? == ValueId::TRUE)
+    }
+
+    /// Evaluates `element \in set` for a symbolic set of this form.
+    fn matches(&mut self, set: ValueId, form: Symbolic, element: ValueId) -> Eval<bool> {
+        self.work += 1;
+        let item = |m: &Self, at| m.store.item(set, at);
+        match form {
+            Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers => {
+                let element = self.resolve(element)?;
+                let Some(number) = self.store.as_integer(element) else { return self.reject(set, element) };
+                Ok(match form {
+                    Symbolic::Interval => {
+                        (self.as_integer(item(self, 0))?..=self.as_integer(item(self, 1))?).contains(&number)
+                    }
+                    _ => number >= 0 || form == Symbolic::Integers,
+                })
+            }
+            Symbolic::Strings => match self.resolve(element)?.kind() {
+                Kind::String => Ok(true),
+                _ => self.reject(set, element),
+            },
+            Symbolic::Universe => Ok(true),
+            Symbolic::PowerSet => match self.resolve(element)? {
+                element if element.is_set() || element.is_lazy() => self.is_subset(element, item(self, 0)),
+                element => self.reject(set, element),
+            },
+            Symbolic::FunctionSet | Symbolic::Product | Symbolic::Sequences => {
+                self.matches_function(set, form, element)
+            }
+            Symbolic::Union => {
+                // TLC may test the operands in another order, so an error counts only if no operand has the element.
+                let mut error = None;
+                for at in 0..self.store.len(set) {
+                    match self.catch(|m| m.contains(item(m, at), element))? {
+                        Ok(true) => return Ok(true),
+                        Ok(false) => {}
+                        Err(failure) => error = error.or(Some(failure)),
+                    }
+                }
+                error.map_or(Ok(false), |error| Err(self.raise(error)))
+            }
+            Symbolic::Intersection | Symbolic::Difference => Ok(self.contains(item(self, 0), element)?
+                && self.contains(item(self, 1), element)? == (form == Symbolic::Intersection)),
+            Symbolic::Filter => {
+                let element = self.force(element)?;
+                Ok(self.contains(item(self, 0), element)?
+                    && self.call_closure(set, element).and_then(|holds| self.as_boolean(holds))?)
+            }
+            Symbolic::Function | Symbolic::Unsplit => Err(self.mismatch("a set", set)),
+        }
+    }
+
+    /// Evaluates `element \in set` for a symbolic set of functions. A split variable is tested part by part.
+    fn matches_function(&mut self, set: ValueId, form: Symbolic, element: ValueId) -> Eval<bool> {
+        let (function, shape, len) = match self.split_shape(element) {
+            Some((shape, len)) => (element, shape, len),
+            None => match self.force(element)? {
+                function if function.is_function() => (function, self.store.shape(function), self.store.len(function)),
+                other => return self.reject(set, other),
+            },
+        };
+        let first = self.store.item(set, 0);
+        let has_domain = match form {
+            Symbolic::FunctionSet => {
+                let domain = self.force(first)?;
+                domain.is_set() && self.store.shape_of(domain) == shape && self.store.len(domain) == len
+            }
+            Symbolic::Product => first == shape && self.store.len(set) == len + 1,
+            _ => shape == ValueId::SEQUENCE,
+        };
+        if !has_domain {
+            return Ok(false);
+        }
+        for at in 0..len {
+            self.tick()?;
+            let range = match form {
+                Symbolic::FunctionSet => self.store.item(set, 1),
+                Symbolic::Product => self.store.item(set, 1 + at),
+                _ => first,
+            };
+            let value = match function.as_place() {
+                Some(place) => self.child(place, at)?,
+                None => self.store.item(function, at),
+            };
+            if !self.contains(range, value)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Evaluates `one \subseteq other`.
+    pub(crate) fn is_subset(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        let (one, other) = (self.as_set(one)?, self.as_set(other)?);
+        if one == other {
+            return Ok(true);
+        }
+        let bound = |at| self.store.item(one, at);
+        match (self.store.form(one), self.store.form(other)) {
+            (Some(Symbolic::Interval), Some(Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers)) => {
+                let (low, high) = (bound(0), bound(1));
+                return Ok(self.contains(other, low)? && self.contains(other, high)?);
+            }
+            (Some(Symbolic::Naturals), Some(Symbolic::Integers)) => return Ok(true),
+            (Some(Symbolic::PowerSet), Some(Symbolic::PowerSet)) => {
+                return self.is_subset(bound(0), self.store.item(other, 0));
+            }
+            _ => {}
+        }
+        let compute = |m: &mut Self| m.any(one, |m, e| Ok(!m.contains(other, e)?)).map(|any| ValueId::boolean(!any));
+        let result = if self.store.reads_state(one) || self.store.reads_state(other) {
+            compute(self)
+        } else {
+            self.cached(Operation::Subset, [one, other], compute)
+        };
+        Ok(result? == ValueId::TRUE)
+    }
+}

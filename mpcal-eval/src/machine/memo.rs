@@ -1,0 +1,350 @@
+//! Memo tables for terms and actions, keyed by the bound names and the state slots that an evaluation reads.
+//!
+//! The slots that an evaluation will read are not known in advance, so each table *predicts* them from earlier
+//! evaluations. An entry is stored only under a set of slots that includes all that were read. A wrong prediction
+//! therefore costs a miss and never gives a wrong result.
+//!
+//! A table is a lossy cache that grows with its use. It compares the work that its hits save with the cost of its
+//! lookups, and switches itself off for a while if it does not pay.
+//!
+//! An entry stores a 96-bit universal hash of its key, not the key.
+
+use foldhash::HashMap;
+
+use super::{Eval, Machine, ReadSet, NEXT, NOW};
+use crate::value::ValueId;
+
+/// A place in the code whose results are memoized.
+pub(crate) struct Site {
+    /// The index of the site's table.
+    pub(crate) table: usize,
+    /// The locals that the code reads.
+    pub(crate) locals: Box<[u32]>,
+}
+
+/// The memo tables of all sites on one thread.
+#[derive(Clone, Default)]
+pub(crate) struct MemoTables {
+    tables: Vec<Table>,
+    /// The sets of registers that occur in keys. Set 0 is empty.
+    key_sets: Vec<KeySet>,
+    key_set_ids: HashMap<ReadSet, u16>,
+    /// The random multiplier for each register.
+    factors: Vec<u128>,
+    /// The registers that are part of a state.
+    state_registers: Option<ReadSet>,
+    /// The encoded results of actions, to which table entries refer by their offsets.
+    pub(crate) outcomes: Vec<u32>,
+    /// The encoded results of the actions that are being evaluated, innermost last.
+    pub(crate) pending: Vec<u32>,
+    /// The number of bytes in all tables.
+    bytes: usize,
+    /// `true` to bypass the tables of actions.
+    pub(crate) is_tracing: bool,
+}
+
+#[derive(Clone)]
+struct KeySet {
+    reads: ReadSet,
+    registers: Box<[u32]>,
+    /// The term of the hash that distinguishes this set from the others.
+    salt: u128,
+    /// `true` if a register belongs to the next state, which makes the set of assigned variables part of the key.
+    reads_next: bool,
+}
+
+#[derive(Clone, Default)]
+struct Table {
+    /// The number of evaluations that bypass the table before it is tried again.
+    pause: u32,
+    /// The entries, in pairs: the high 96 bits of the key's hash, and the result.
+    entries: Vec<[u128; 2]>,
+    predictor: Option<Box<Predictor>>,
+    /// The number of insertions since the table last grew.
+    insertions: usize,
+    /// The number of periods in a row in which the table did not pay.
+    strikes: u32,
+    /// The hits and misses of the current period, and the work of those misses.
+    hits: u32,
+    misses: u32,
+    miss_work: u64,
+}
+
+/// The prediction of the registers that an evaluation will read.
+///
+/// The first stage finds the registers that all evaluations with the same locals have read, such as `pc[self]`. Their
+/// values select the prediction in the second stage.
+#[derive(Clone)]
+struct Predictor {
+    /// For each hash of the locals, up to two registers that select the prediction.
+    selectors: [[u16; 2]; SELECTOR_COUNT],
+    /// For each hash of the locals, the key set that every evaluation has read, or [`UNSEEN`].
+    common: [u16; SELECTOR_COUNT],
+    predictions: [u16; PREDICTION_COUNT],
+}
+
+const SELECTOR_COUNT: usize = 64;
+const PREDICTION_COUNT: usize = 1024;
+/// The marker for a missing register or key set.
+const UNSEEN: u16 = u16::MAX;
+
+/// The largest number of entry pairs in one table, and the largest size of all tables in bytes.
+const MAX_PAIRS: usize = 1 << 19;
+const MAX_BYTES: usize = 192 << 20;
+/// The number of entry pairs beyond which a lookup probably misses the processor's cache.
+const CACHED_PAIRS: usize = 1 << 12;
+/// The number of misses after which a table checks whether it pays.
+const PERIOD: u32 = 256;
+
+/// The part of a key that does not depend on the prediction.
+#[derive(Clone, Copy)]
+pub(crate) struct Lookup {
+    hash: u128,
+    work: u64,
+    reads: ReadSet,
+}
+
+/// Returns a pseudo-random multiplier that depends only on `seed`.
+const fn factor(seed: u64) -> u128 {
+    let mut x = (seed as u128 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
+    x = (x ^ x >> 67).wrapping_mul(0xd6e8_feb8_6659_fd93_2545_f491_4f6c_dd1d);
+    x = (x ^ x >> 61).wrapping_mul(0xda94_2042_e4dd_58b5_bf58_476d_1ce4_e5b9);
+    x ^ x >> 64 | 1
+}
+
+/// The multipliers for the parts of a key other than registers: the side, the assigned variables and the locals.
+const FACTORS: [u128; 3 + Site::MAX_LOCALS] = {
+    let (mut factors, mut at) = ([0; 3 + Site::MAX_LOCALS], 0);
+    while at < factors.len() {
+        factors[at] = factor((1 << 40) + at as u64);
+        at += 1;
+    }
+    factors
+};
+
+impl Site {
+    /// The largest number of locals in a key.
+    pub(crate) const MAX_LOCALS: usize = 12;
+}
+
+impl Predictor {
+    /// Returns the indices of the selector and of the prediction for a key.
+    #[inline(always)]
+    fn locate(&self, hash: u128, values: &[ValueId]) -> (usize, usize) {
+        let high = (hash >> 64) as u64;
+        let selector = (high >> 58) as usize % SELECTOR_COUNT;
+        let value = |register: u16| values.get(usize::from(register)).map_or(0, |value| u64::from(value.0));
+        let [first, second] = self.selectors[selector].map(value);
+        (
+            selector,
+            ((high ^ (first << 32 | second)).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 54) as usize % PREDICTION_COUNT,
+        )
+    }
+}
+
+impl Table {
+    #[inline(always)]
+    fn pair(&self, hash: u128) -> usize {
+        (((hash >> 96) as u64 * self.entries.len() as u64) >> 32) as usize
+    }
+
+    fn insert(&mut self, entry: u128) {
+        let at = self.pair(entry);
+        self.entries[at] = [entry, self.entries[at][0]];
+    }
+
+    /// Ends a period: pauses the table if its hits have saved less work than its lookups have cost.
+    #[cold]
+    fn review(&mut self, key_len: usize) {
+        let (hits, misses) = (u64::from(self.hits), u64::from(self.misses));
+        let lookup = 2 + key_len as u64 / 6 + if self.entries.len() > CACHED_PAIRS { 5 } else { 0 };
+        if hits * self.miss_work / misses >= (hits + misses) * lookup + misses * 8 {
+            self.strikes = self.strikes.saturating_sub(1);
+        } else {
+            self.pause = (self.hits.min(1 << 16) + self.misses) << self.strikes;
+            self.strikes = (self.strikes + 1).min(12);
+        }
+        (self.hits, self.misses, self.miss_work) = (0, 0, 0);
+    }
+}
+
+impl MemoTables {
+    /// Adds a table and returns its index.
+    pub(crate) fn add_table(&mut self) -> usize {
+        self.tables.push(Table::default());
+        self.tables.len() - 1
+    }
+
+    /// Removes all entries and predictions.
+    pub(crate) fn clear(&mut self) {
+        *self = Self { tables: vec![Table::default(); self.tables.len()], ..Self::default() };
+    }
+}
+
+impl Machine {
+    /// Returns `true` if the site's table is paused, so that the evaluation must bypass it.
+    #[inline(always)]
+    pub(crate) fn skips(&mut self, site: &Site) -> bool {
+        let pause = &mut self.memo.tables[site.table].pause;
+        let is_paused = *pause > 0;
+        *pause -= u32::from(is_paused);
+        is_paused
+    }
+
+    /// Returns the result of `compute` at this site, from the memo table if possible.
+    #[inline(always)]
+    pub(crate) fn memoized(&mut self, site: &Site, compute: impl FnOnce(&mut Self) -> Eval) -> Eval {
+        if self.skips(site) {
+            return compute(self);
+        }
+        match self.look_up(site, false) {
+            Ok(result) => Ok(ValueId(result)),
+            Err(hash) => {
+                let lookup = self.begin(hash);
+                let result = compute(self);
+                self.end(site, lookup, result.as_ref().ok().map(|value| value.0), false);
+                result
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn assigned_hash(&self) -> u128 {
+        self.state.unassigned.iter().fold(0, |hash: u128, word| {
+            let low = FACTORS[1].wrapping_mul(u128::from(*word as u32));
+            hash.rotate_left(37).wrapping_add(low).wrapping_add(FACTORS[2].wrapping_mul(u128::from(word >> 32)))
+        })
+    }
+
+    #[inline(always)]
+    fn key_hash(&self, hash: u128, set: &KeySet) -> u128 {
+        let start = hash.wrapping_add(set.salt).wrapping_add(if set.reads_next { self.assigned_hash() } else { 0 });
+        set.registers.iter().fold(start, |hash, register| {
+            let value = self.state.values[*register as usize];
+            hash.wrapping_add(self.memo.factors[*register as usize].wrapping_mul(u128::from(value.0)))
+        })
+    }
+
+    /// Returns the site's stored result for the current locals and state. On a miss, returns the argument for
+    /// [`begin`](Self::begin). The result of an action also depends on the variables that are assigned already.
+    pub(crate) fn look_up(&mut self, site: &Site, is_action: bool) -> Result<u32, u128> {
+        let mut hash = if self.state.side == NEXT { FACTORS[0] } else { 0 };
+        for (local, factor) in site.locals.iter().zip(&FACTORS[3..]) {
+            hash = hash.wrapping_add(factor.wrapping_mul(u128::from(self.locals[*local as usize].0)));
+        }
+        if is_action {
+            hash = hash.wrapping_add(self.assigned_hash());
+        }
+        self.work += 2;
+        let table = &self.memo.tables[site.table];
+        let Some(predictor) = &table.predictor else { return Err(hash) };
+        let set = &self.memo.key_sets[usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
+        let key = self.key_hash(hash, set);
+        let [first, second] = table.entries[table.pair(key)];
+        let entry = if (first ^ key) >> 32 == 0 { first } else { second };
+        if (entry ^ key) >> 32 != 0 {
+            return Err(hash);
+        }
+        self.state.reads = self.state.reads.union(set.reads);
+        let hits = &mut self.memo.tables[site.table].hits;
+        *hits = hits.saturating_add(1);
+        Ok(entry as u32)
+    }
+
+    /// Starts to record the reads and the work of an evaluation that missed.
+    #[inline]
+    pub(crate) fn begin(&mut self, hash: u128) -> Lookup {
+        Lookup { hash, work: self.work, reads: std::mem::replace(&mut self.state.reads, ReadSet::EMPTY) }
+    }
+
+    /// Ends the evaluation that [`begin`](Self::begin) started, and stores its result if it has one.
+    ///
+    /// An action starts with an empty trail. What it reads in the next state is therefore either its own write or a copy
+    /// of the current state.
+    pub(crate) fn end(&mut self, site: &Site, lookup: Lookup, result: Option<u32>, is_action: bool) {
+        let own = self.state.reads;
+        self.state.reads = lookup.reads.union(own);
+        let Some(result) = result else { return };
+        let work = self.work - lookup.work;
+        let set = self.predict(site, lookup.hash, if is_action { own.on_side(NOW) } else { own });
+        let key = self.key_hash(lookup.hash, &self.memo.key_sets[set]);
+        let key_len = self.memo.key_sets[set].registers.len();
+        let MemoTables { tables, bytes, .. } = &mut self.memo;
+        let table = &mut tables[site.table];
+        table.insertions += 1;
+        let may_grow = table.entries.len() < if table.strikes > 1 { CACHED_PAIRS / 4 } else { MAX_PAIRS };
+        if table.insertions > table.entries.len() && may_grow && *bytes < MAX_BYTES {
+            let larger = vec![[0; 2]; table.entries.len() * 2];
+            let old = std::mem::replace(&mut table.entries, larger);
+            old.as_flattened().iter().rev().filter(|entry| **entry != 0).for_each(|entry| table.insert(*entry));
+            (table.insertions, *bytes) = (0, *bytes + size_of_val(&old[..]));
+        }
+        table.insert(key >> 32 << 32 | u128::from(result));
+        (table.misses, table.miss_work) = (table.misses + 1, table.miss_work + work);
+        if table.misses >= PERIOD {
+            table.review(key_len);
+        }
+        self.work += 6;
+    }
+
+    /// Updates the site's predictor with the `reads` of an evaluation, and returns the key set that it now predicts.
+    fn predict(&mut self, site: &Site, hash: u128, reads: ReadSet) -> usize {
+        let reads = reads.intersection(self.state_registers());
+        let mut predictor = self.memo.tables[site.table].predictor.take().unwrap_or_else(|| {
+            self.memo.tables[site.table].entries = vec![[0; 2]; 16];
+            let (selectors, common) = ([[UNSEEN; 2]; SELECTOR_COUNT], [UNSEEN; SELECTOR_COUNT]);
+            Box::new(Predictor { selectors, common, predictions: [0; PREDICTION_COUNT] })
+        });
+        let (selector, _) = predictor.locate(hash, &self.state.values);
+        let known = self.memo.key_sets.get(usize::from(predictor.common[selector])).map(|set| set.reads);
+        if known != Some(reads) {
+            let common = known.map_or(reads, |known| known.intersection(reads));
+            if known != Some(common) {
+                predictor.common[selector] = self.key_set(common);
+            }
+            // While all evaluations read the same registers, there is nothing to select.
+            let registers = &self.memo.key_sets[usize::from(predictor.common[selector])].registers;
+            let is_selective = known.is_some() && registers.len() <= 3;
+            let register = |at: usize| registers.get(at).filter(|_| is_selective).map_or(UNSEEN, |r| *r as u16);
+            predictor.selectors[selector] = [register(0), register(1)];
+        }
+        let (_, at) = predictor.locate(hash, &self.state.values);
+        let predicted = self.memo.key_sets[usize::from(predictor.predictions[at])].reads;
+        if predicted.union(reads) != predicted {
+            predictor.predictions[at] = self.key_set(predicted.union(reads));
+        }
+        let set = predictor.predictions[at];
+        self.memo.tables[site.table].predictor = Some(predictor);
+        usize::from(set)
+    }
+
+    /// Returns the registers that are part of a state, and prepares the tables for the layout on first use.
+    fn state_registers(&mut self) -> ReadSet {
+        if let Some(all) = self.memo.state_registers {
+            return all;
+        }
+        let slots = self.state.layout.slots.iter();
+        let now = slots.fold(ReadSet::EMPTY, |all, slot| all.union(ReadSet::of_slots(*slot..slot + 1)));
+        let all = now.union(now.on_side(NEXT));
+        self.memo.state_registers = Some(all);
+        self.memo.factors = (0..self.state.values.len() as u64).map(factor).collect();
+        self.key_set(ReadSet::EMPTY);
+        self.key_set(all);
+        all
+    }
+
+    /// Returns the id of a set of registers. If there are too many sets, returns that of all registers.
+    fn key_set(&mut self, reads: ReadSet) -> u16 {
+        let MemoTables { key_sets, key_set_ids, .. } = &mut self.memo;
+        if let Some(id) = key_set_ids.get(&reads) {
+            return *id;
+        }
+        let Some(id) = u16::try_from(key_sets.len()).ok().filter(|id| *id != UNSEEN) else { return 1 };
+        let all = self.state.layout.slots.iter().flat_map(|slot| [2 * slot, 2 * slot + 1]);
+        let registers: Box<[u32]> = all.filter(|register| reads.contains(*register as usize)).collect();
+        let reads_next = registers.iter().any(|register| *register as usize % 2 == NEXT);
+        key_sets.push(KeySet { reads, registers, salt: factor((2 << 40) + u64::from(id)), reads_next });
+        key_set_ids.insert(reads, id);
+        id
+    }
+}

@@ -1,0 +1,96 @@
+//! The options of a check, and the mutable state that all of its threads share.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
+use std::time::Instant;
+
+use mpcal_values::Value;
+use parking_lot::Mutex;
+
+use crate::host::{Host, NoHost};
+use crate::spec::Location;
+use crate::value::{SharedStore, Store};
+
+/// The options for evaluating a specification.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The seed for `RandomElement` and the module `Randomization`.
+    pub seed: u64,
+    /// The time at which every evaluation is abandoned.
+    pub deadline: Option<Instant>,
+    /// A flag that abandons every evaluation once it is set.
+    pub interrupt: Option<&'static AtomicBool>,
+    /// The number of bytes that the values of all states and those of one evaluation may take together.
+    pub memory: Option<u64>,
+    /// The access to files, commands and the terminal. Without a host, the specification has none.
+    pub host: Option<Arc<dyn Host>>,
+    /// `true` if the check takes random walks, which `TLCGet("config")` reports.
+    pub is_simulation: bool,
+}
+
+/// The progress of a search, which a specification reads with `TLCGet`.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Statistics {
+    /// The number of states generated, including duplicates.
+    pub generated: u64,
+    /// The number of distinct states.
+    pub distinct: u64,
+    /// The number of states that have been found but not explored.
+    pub queue: u64,
+    /// The number of breadth-first levels so far.
+    pub diameter: u64,
+    /// The number of initial states.
+    pub initial: u64,
+    /// The number of random walks so far.
+    pub walks: u64,
+}
+
+/// The state that all threads of one check share.
+pub(crate) struct Run {
+    pub(crate) options: Options,
+    pub(crate) host: Arc<dyn Host>,
+    pub(crate) start: Instant,
+    pub(crate) statistics: Mutex<Statistics>,
+    /// The registers of `TLCSet` and `TLCGet`, by their keys.
+    pub(crate) registers: Mutex<BTreeMap<Value, Value>>,
+    /// `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
+    pub(crate) is_exiting: AtomicBool,
+    /// The terms whose value TLC may compute differently, each with the two values whose order decided the result.
+    pub(crate) order_dependent: Mutex<BTreeMap<Location, [String; 2]>>,
+}
+
+impl Run {
+    pub(crate) fn new(options: Options) -> Self {
+        Self {
+            host: options.host.clone().unwrap_or_else(|| Arc::new(NoHost)),
+            options,
+            start: Instant::now(),
+            statistics: Mutex::default(),
+            registers: Mutex::default(),
+            is_exiting: AtomicBool::new(false),
+            order_dependent: Mutex::default(),
+        }
+    }
+
+    /// Returns the reason why evaluation must stop, if a limit has been reached.
+    pub(super) fn stop_reason(&self, store: &Store, shared: &SharedStore) -> Option<String> {
+        let Options { deadline, interrupt, memory, .. } = self.options;
+        let (own, states) = (store.bytes(), shared.bytes());
+        if interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed)) {
+            Some("the check was interrupted".to_owned())
+        } else if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            Some("the time limit was reached".to_owned())
+        } else if store.is_full() || states > SharedStore::MAX_BYTES || memory.is_some_and(|max| own + states > max) {
+            let (what, bytes) = if own > states { ("one evaluation", own) } else { ("the states", states) };
+            Some(format!(
+                "out of memory: the values of {what} take {} MB; use smaller constants, or bound the variables with a CONSTRAINT",
+                bytes / 1_000_000
+            ))
+        } else {
+            None
+        }
+    }
+}

@@ -1,0 +1,343 @@
+//! Symbolic sets and functions: their sizes, streaming enumeration in ascending order, and conversion to explicit values.
+
+use super::{Eval, Failed, Machine};
+use crate::value::{Symbolic, ValueId};
+
+/// The largest number of elements of an explicit set, or of keys of an explicit function, that is built from a
+/// description.
+pub(crate) const MAX_ELEMENTS: u64 = 1 << 22;
+
+/// The size up to which enumerating a symbolic set builds and caches the explicit set. A larger set is streamed.
+const MAX_CACHED_ELEMENTS: u64 = 1 << 16;
+
+/// The size of a set, as far as its form shows it. The numbers saturate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Size {
+    Exactly(u64),
+    AtMost(u64),
+    /// The set cannot be enumerated. A filter of an infinite set has this size even if it is finite.
+    Infinite,
+}
+
+impl Size {
+    pub(crate) fn is_at_most(self, limit: u64) -> bool {
+        matches!(self, Self::Exactly(count) | Self::AtMost(count) if count <= limit)
+    }
+
+    /// Returns `true` if a set of this size is better streamed than built.
+    pub(crate) fn is_large(self) -> bool {
+        !self.is_at_most(MAX_CACHED_ELEMENTS)
+    }
+
+    fn combine(self, other: Self, operation: impl Fn(u64, u64) -> u64) -> Self {
+        match (self, other) {
+            (Self::Infinite, _) | (_, Self::Infinite) => Self::Infinite,
+            (Self::Exactly(a), Self::Exactly(b)) => Self::Exactly(operation(a, b)),
+            (Self::Exactly(a) | Self::AtMost(a), Self::Exactly(b) | Self::AtMost(b)) => Self::AtMost(operation(a, b)),
+        }
+    }
+
+    fn inexact(self) -> Self {
+        self.combine(Self::AtMost(0), |count, _| count)
+    }
+}
+
+fn power(base: u64, exponent: u64) -> u64 {
+    base.saturating_pow(exponent.min(64) as u32)
+}
+
+/// A callback for the elements of a set, which returns `true` to stop the enumeration.
+type Visitor<'v> = &'v mut dyn FnMut(&mut Machine, ValueId) -> Eval<bool>;
+
+impl Machine {
+    /// Returns the size of an explicit or symbolic set.
+    pub(crate) fn size(&self, set: ValueId) -> Size {
+        let Some(form) = self.store.form(set) else { return Size::Exactly(self.store.len(set) as u64) };
+        if let Some(explicit) = self.store.forced(set) {
+            return self.size(explicit);
+        }
+        let items = self.store.items(set);
+        let sizes = |from: usize| items[from..].iter().map(|item| self.size(*item));
+        match form {
+            Symbolic::Interval => {
+                let bound = |at: usize| self.store.as_integer(items[at]).unwrap_or_default();
+                Size::Exactly(bound(1).abs_diff(bound(0)).saturating_add(1))
+            }
+            Symbolic::PowerSet => Size::Exactly(2).combine(self.size(items[0]), power),
+            Symbolic::FunctionSet => match (self.size(items[0]), self.size(items[1])) {
+                (Size::Exactly(0), _) => Size::Exactly(1),
+                (Size::Exactly(_), Size::Exactly(0)) => Size::Exactly(0),
+                // An empty range has one function if the domain turns out to be empty.
+                (domain @ Size::AtMost(_), Size::Exactly(0) | Size::AtMost(0)) => domain.combine(domain, |_, _| 1),
+                (domain, range) => range.combine(domain, power),
+            },
+            Symbolic::Product if sizes(1).any(|size| size == Size::Exactly(0)) => Size::Exactly(0),
+            Symbolic::Product => sizes(1).fold(Size::Exactly(1), |all, size| all.combine(size, u64::saturating_mul)),
+            Symbolic::Sequences if self.size(items[0]) == Size::Exactly(0) => Size::Exactly(1),
+            Symbolic::Union => sizes(0).fold(Size::AtMost(0), |all, size| all.combine(size, u64::saturating_add)),
+            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => self.size(items[0]).inexact(),
+            Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe | Symbolic::Sequences => {
+                Size::Infinite
+            }
+            Symbolic::Function | Symbolic::Unsplit => Size::Infinite,
+        }
+    }
+
+    /// Fails if a collection of `count` items is too large to build.
+    #[inline]
+    pub(crate) fn check_size(&mut self, count: u64) -> Eval<()> {
+        if count > MAX_ELEMENTS {
+            return Err(
+                self.fail(format!("this value has more than {MAX_ELEMENTS} elements, which is too many to build"))
+            );
+        }
+        Ok(())
+    }
+
+    /// Returns the canonical form of a value, in which it can be compared by its id and stored in a collection.
+    ///
+    /// The result is explicit, unless it is a set or function that is infinite or too large to build.
+    #[inline(always)]
+    pub(crate) fn force(&mut self, value: ValueId) -> Eval {
+        if value.is_lazy() {
+            return self.force_lazy(value);
+        }
+        Ok(value)
+    }
+
+    fn force_lazy(&mut self, value: ValueId) -> Eval {
+        let Some(form) = self.store.form(value) else { return self.resolve(value) };
+        if let Some(explicit) = self.store.forced(value) {
+            return Ok(explicit);
+        }
+        match self.size(if form == Symbolic::Function { self.store.item(value, 0) } else { value }) {
+            Size::Infinite => Ok(value),
+            Size::Exactly(count) if count > MAX_ELEMENTS => Ok(value),
+            _ if form == Symbolic::Function => self.tabulate(value),
+            _ => self.explicit_set(value),
+        }
+    }
+
+    /// Returns the explicit function for a symbolic one.
+    fn tabulate(&mut self, function: ValueId) -> Eval {
+        let (start, domain) = (self.stack.len(), self.explicit_set(self.store.item(function, 0))?);
+        for at in 0..self.store.len(domain) {
+            let value = self.call_closure(function, self.store.item(domain, at))?;
+            let value = self.force(value)?;
+            self.stack.push(value);
+        }
+        let explicit = self.finish_function(self.store.shape_of(domain), start);
+        self.store.record_forced(function, explicit);
+        Ok(explicit)
+    }
+
+    /// Returns `value` as an explicit set, and fails if it is not a set or is too large to build.
+    #[inline(always)]
+    pub(crate) fn explicit_set(&mut self, value: ValueId) -> Eval {
+        if value.is_set() {
+            return Ok(value);
+        }
+        self.build(value)
+    }
+
+    fn build(&mut self, value: ValueId) -> Eval {
+        let set = self.as_set(value)?;
+        if let Some(explicit) = if set.is_set() { Some(set) } else { self.store.forced(set) } {
+            return Ok(explicit);
+        }
+        let start = self.stack.len();
+        let explicit = match self.size(set) {
+            Size::Infinite => return Err(self.not_enumerable(set)),
+            Size::Exactly(count) if count > MAX_ELEMENTS => {
+                let text = self.excerpt(set);
+                return Err(
+                    self.fail(format!("{text} has more than {MAX_ELEMENTS} elements, which is too many to build"))
+                );
+            }
+            _ if self.store.form(set) == Some(Symbolic::Union) => {
+                for at in 0..self.store.len(set) {
+                    let part = self.explicit_set(self.store.item(set, at))?;
+                    self.stack.push(part);
+                }
+                self.finish_union(start)?
+            }
+            _ => {
+                let mut elements = Vec::new();
+                self.stream(set, &mut |m, element| {
+                    elements.push(element);
+                    m.check_size(elements.len() as u64).map(|()| false)
+                })?;
+                self.store.sorted_set(&elements)
+            }
+        };
+        self.store.record_forced(set, explicit);
+        Ok(explicit)
+    }
+
+    #[cold]
+    fn not_enumerable(&mut self, set: ValueId) -> Failed {
+        let text = self.excerpt(set);
+        self.fail(format!("cannot enumerate the infinite set {text}"))
+    }
+
+    /// Calls `visit` on the elements of the set `value` in ascending order, until it returns `true`. Returns `true` if
+    /// it did.
+    #[inline(always)]
+    pub(crate) fn any(
+        &mut self,
+        value: ValueId,
+        mut visit: impl FnMut(&mut Self, ValueId) -> Eval<bool>,
+    ) -> Eval<bool> {
+        let set = if value.is_set() { value } else { self.enumerable(value)? };
+        if !set.is_set() {
+            return self.stream(set, &mut visit);
+        }
+        self.check_sortable(set)?;
+        for at in 0..self.store.len(set) {
+            self.tick()?;
+            if visit(self, self.store.item(set, at))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the set `value` in the form in which it is best enumerated.
+    fn enumerable(&mut self, value: ValueId) -> Eval {
+        let set = self.as_set(value)?;
+        match self.store.form(set) {
+            Some(Symbolic::Interval) => Ok(set),
+            Some(Symbolic::Union) => self.explicit_set(set),
+            _ if self.size(set).is_large() => Ok(set),
+            _ => self.explicit_set(set),
+        }
+    }
+
+    /// Enumerates a symbolic set like [`any`](Self::any), without building it.
+    fn stream(&mut self, set: ValueId, visit: Visitor<'_>) -> Eval<bool> {
+        let (Some(form), size) = (self.store.form(set), self.size(set)) else { return self.any(set, visit) };
+        if size == Size::Infinite {
+            return Err(self.not_enumerable(set));
+        }
+        if size == Size::Exactly(0) {
+            return Ok(false);
+        }
+        let items = self.store.items(set).to_vec();
+        match form {
+            Symbolic::Interval => {
+                for number in self.as_integer(items[0])?..=self.as_integer(items[1])? {
+                    self.tick()?;
+                    let element = self.store.integer(number);
+                    if visit(self, element)? {
+                        return Ok(true);
+                    }
+                }
+                Ok(false)
+            }
+            Symbolic::PowerSet => {
+                let base = self.explicit_set(items[0])?;
+                for size in 0..=self.store.len(base) {
+                    if self.any_subset(base, size, visit)? {
+                        return Ok(true);
+                    }
+                }
+                Ok(false)
+            }
+            Symbolic::FunctionSet => {
+                let domain = self.explicit_set(items[0])?;
+                self.any_function(self.store.shape_of(domain), &vec![items[1]; self.store.len(domain)], visit)
+            }
+            Symbolic::Product => self.any_function(items[0], &items[1..], visit),
+            Symbolic::Sequences => visit(self, self.store.empty_sequence),
+            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => {
+                let visit: Visitor<'_> = &mut |m, element| {
+                    let is_member = match form {
+                        Symbolic::Filter => m.call_closure(set, element).and_then(|holds| m.as_boolean(holds))?,
+                        _ => m.contains(items[1], element)? == (form == Symbolic::Intersection),
+                    };
+                    Ok(is_member && visit(m, element)?)
+                };
+                self.any(items[0], visit)
+            }
+            _ => {
+                let set = self.explicit_set(set)?;
+                self.any(set, visit)
+            }
+        }
+    }
+
+    /// Enumerates the subsets with `size` elements of the explicit set `base`, like [`any`](Self::any).
+    pub(crate) fn any_subset(&mut self, base: ValueId, size: usize, visit: Visitor<'_>) -> Eval<bool> {
+        let Some(slack) = self.store.len(base).checked_sub(size) else { return Ok(false) };
+        let mut chosen: Vec<_> = (0..size).collect();
+        loop {
+            self.tick()?;
+            let start = self.stack.len();
+            self.stack.extend(chosen.iter().map(|at| self.store.item(base, *at)));
+            let subset = self.finish_sorted_set(start);
+            if visit(self, subset)? {
+                return Ok(true);
+            }
+            let Some(at) = (0..size).rfind(|at| chosen[*at] < at + slack) else { return Ok(false) };
+            let first = chosen[at] + 1;
+            chosen[at..].iter_mut().zip(first..).for_each(|(position, next)| *position = next);
+        }
+    }
+
+    /// Enumerates the functions with this shape that take each value from the corresponding set of `ranges`.
+    fn any_function(&mut self, shape: ValueId, ranges: &[ValueId], visit: Visitor<'_>) -> Eval<bool> {
+        let ranges = ranges.iter().map(|range| self.explicit_set(*range)).collect::<Eval<Vec<_>>>()?;
+        if ranges.contains(&self.store.empty_set) {
+            return Ok(false);
+        }
+        let mut digits = vec![0; ranges.len()];
+        loop {
+            self.tick()?;
+            let start = self.stack.len();
+            self.stack.extend(ranges.iter().zip(&digits).map(|(range, at)| self.store.item(*range, *at)));
+            let function = self.finish_function(shape, start);
+            if visit(self, function)? {
+                return Ok(true);
+            }
+            let is_open = |at: &usize| digits[*at] + 1 < self.store.len(ranges[*at]);
+            let Some(at) = (0..digits.len()).rfind(is_open) else { return Ok(false) };
+            digits[at] += 1;
+            digits[at + 1..].fill(0);
+        }
+    }
+
+    /// Evaluates `one = other` for two values with different ids, at least one of which is lazy.
+    pub(super) fn equal_lazy(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        if let Some(equal) = self.equal_places(one, other) {
+            return Ok(equal);
+        }
+        let (one, other) = (self.resolve(one)?, self.resolve(other)?);
+        let is_set = |value: ValueId| value.is_set() || self.store.form(value).is_some_and(|f| f != Symbolic::Function);
+        if is_set(one) && is_set(other) {
+            if one == self.store.empty_set || other == self.store.empty_set {
+                return Ok(self.is_empty(one)? && self.is_empty(other)?);
+            }
+            if matches!((self.size(one), self.size(other)), (Size::Exactly(a), Size::Exactly(b)) if a != b) {
+                return Ok(false);
+            }
+        }
+        let (one, other) = (self.force(one)?, self.force(other)?);
+        match (self.store.form(one), self.store.form(other)) {
+            _ if one == other => Ok(true),
+            (None, None) => self.equal(one, other),
+            (Some(Symbolic::Interval), Some(Symbolic::Interval)) => Ok(false),
+            _ if self.store.are_comparable_kinds(one, other) => Ok(false),
+            _ => Err(self.incomparable(one, other)),
+        }
+    }
+
+    /// Returns `true` if the explicit or symbolic set has no element.
+    pub(crate) fn is_empty(&mut self, set: ValueId) -> Eval<bool> {
+        match (self.size(set), self.store.form(set)) {
+            (Size::Exactly(count), _) => Ok(count == 0),
+            (_, Some(Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe)) => Ok(false),
+            (_, Some(Symbolic::PowerSet | Symbolic::Sequences)) => Ok(false),
+            _ => Ok(!self.any(set, |_, _| Ok(true))?),
+        }
+    }
+}

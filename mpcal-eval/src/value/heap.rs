@@ -1,0 +1,131 @@
+//! An append-only arena of interned nodes, with an open-addressing table for hash-consing.
+//!
+//! A node is `length, link, shape, item…`. The shape and the items identify the node. The link is a mutable word for
+//! the owner of the heap.
+
+use super::{ValueId, PAYLOAD_MASK};
+
+const HEADER: usize = 3;
+
+/// An arena whose nodes start at multiples of `2^SHIFT` words. A larger `SHIFT` addresses more memory with the same ids.
+#[derive(Clone)]
+pub(super) struct Heap<const SHIFT: u32> {
+    words: Vec<ValueId>,
+    /// One entry per node: its hash in the high half, and its id in the low half. An empty entry is 0.
+    table: Vec<u64>,
+    count: usize,
+}
+
+impl<const SHIFT: u32> Heap<SHIFT> {
+    /// The largest size in bytes that the ids can address.
+    pub(super) const MAX_BYTES: u64 = (PAYLOAD_MASK as u64 * 4) << SHIFT;
+
+    pub(super) fn new() -> Self {
+        // The payloads 0 and 1 are the Booleans, so no node may have them.
+        Self { words: vec![ValueId::NONE; 2 << SHIFT], table: vec![0; 1 << 10], count: 0 }
+    }
+
+    #[inline(always)]
+    fn start(id: ValueId) -> usize {
+        (id.payload() as usize) << SHIFT
+    }
+
+    #[inline(always)]
+    pub(super) fn len(&self, id: ValueId) -> usize {
+        self.words[Self::start(id)].0 as usize
+    }
+
+    #[inline(always)]
+    pub(super) fn link(&self, id: ValueId) -> ValueId {
+        self.words[Self::start(id) + 1]
+    }
+
+    pub(super) fn set_link(&mut self, id: ValueId, link: ValueId) {
+        self.words[Self::start(id) + 1] = link;
+    }
+
+    #[inline(always)]
+    pub(super) fn shape(&self, id: ValueId) -> ValueId {
+        self.words[Self::start(id) + 2]
+    }
+
+    #[inline(always)]
+    pub(super) fn item(&self, id: ValueId, at: usize) -> ValueId {
+        self.words[Self::start(id) + HEADER + at]
+    }
+
+    #[inline(always)]
+    pub(super) fn items(&self, id: ValueId) -> &[ValueId] {
+        &self.words[Self::start(id) + HEADER..][..self.len(id)]
+    }
+
+    /// Returns the size of the nodes in bytes.
+    pub(super) fn node_bytes(&self) -> u64 {
+        size_of_val(&self.words[..]) as u64
+    }
+
+    /// Returns the size of the nodes and the table in bytes.
+    pub(super) fn bytes(&self) -> u64 {
+        self.node_bytes() + size_of_val(&self.table[..]) as u64
+    }
+
+    /// Returns the id of the node with this tag, shape and items, and adds the node if it is new.
+    pub(super) fn intern(&mut self, tag: u32, shape: ValueId, items: &[ValueId]) -> ValueId {
+        let (hash, mask) = (hash(shape, items), self.table.len() - 1);
+        let mut at = hash as usize & mask;
+        while self.table[at] != 0 {
+            let (known, id) = ((self.table[at] >> 32) as u32, ValueId(self.table[at] as u32));
+            if known == hash && id.tag() == tag && self.shape(id) == shape && self.items(id) == items {
+                return id;
+            }
+            at = (at + 1) & mask;
+        }
+        let payload = u32::try_from(self.words.len() >> SHIFT).ok().filter(|payload| *payload < PAYLOAD_MASK);
+        let id = ValueId::new(tag, payload.expect("evaluation stops before a heap is full"));
+        self.words.extend([ValueId(items.len() as u32), ValueId::NONE, shape]);
+        self.words.extend_from_slice(items);
+        self.words.resize(self.words.len().next_multiple_of(1 << SHIFT), ValueId::NONE);
+        self.table[at] = u64::from(hash) << 32 | u64::from(id.0);
+        self.count += 1;
+        if self.count * 2 > self.table.len() {
+            self.grow();
+        }
+        id
+    }
+
+    #[cold]
+    fn grow(&mut self) {
+        let mut table = vec![0; self.table.len() * 2];
+        let mask = table.len() - 1;
+        for entry in self.table.iter().filter(|entry| **entry != 0) {
+            let mut at = (entry >> 32) as usize & mask;
+            while table[at] != 0 {
+                at = (at + 1) & mask;
+            }
+            table[at] = *entry;
+        }
+        self.table = table;
+    }
+
+    /// Returns the ids of all nodes, oldest first. A node's items are older than the node.
+    pub(super) fn ids(&self) -> Vec<ValueId> {
+        let mut ids: Vec<_> = self.table.iter().filter(|entry| **entry != 0).map(|e| ValueId(*e as u32)).collect();
+        ids.sort_unstable_by_key(|id| id.payload());
+        ids
+    }
+}
+
+/// Hashes a node with one folded multiplication for every four items.
+#[inline(always)]
+fn hash(shape: ValueId, items: &[ValueId]) -> u32 {
+    let fold = |a: u64, b: u64| {
+        let product = u128::from(a ^ 0x243f_6a88_85a3_08d3) * u128::from(b ^ 0x9e37_79b9_7f4a_7c15);
+        product as u64 ^ (product >> 64) as u64
+    };
+    let pair = |a: ValueId, b: ValueId| u64::from(a.0) << 32 | u64::from(b.0);
+    let (fours, rest) = items.as_chunks::<4>();
+    let start = pair(shape, ValueId(items.len() as u32));
+    let hash = fours.iter().fold(fold(start, 0), |hash, [a, b, c, d]| fold(hash ^ pair(*a, *b), pair(*c, *d)));
+    let hash = rest.iter().fold(hash, |hash, item| fold(hash, u64::from(item.0)));
+    (hash ^ hash >> 32) as u32
+}

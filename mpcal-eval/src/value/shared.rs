@@ -1,0 +1,174 @@
+//! The values that occur in states, under ids that mean the same on every thread.
+//!
+//! Each thread evaluates in its own [`Store`], without synchronization. A value is copied between that store and the
+//! shared one only the first time that the thread writes it into a state, or reads it from one.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::heap::Heap;
+use super::{Kind, Store, Symbolic, ValueId, BOXED, FUNCTION, PLACE, SET};
+use crate::spec::Dialect;
+
+type SharedHeap = Heap<2>;
+
+/// The interned values of all states. A state vector holds ids of this store.
+pub(crate) struct SharedStore {
+    heap: Mutex<SharedHeap>,
+    bytes: AtomicU64,
+}
+
+/// One thread's translation between the ids of its own store and those of the shared store.
+#[derive(Clone)]
+pub(crate) struct SharedValues {
+    pub(crate) store: Arc<SharedStore>,
+    /// The local id for each shared payload, or [`ValueId::NONE`]. The other direction is the link of the local node.
+    local: Vec<ValueId>,
+}
+
+/// The reason why a value cannot be part of a state: one part that is not explicit, or two incomparable parts.
+pub(crate) type Unstorable = (ValueId, Option<ValueId>);
+
+impl SharedStore {
+    /// The size in bytes beyond which the store must not grow. It leaves room for the values that are added between two
+    /// checks.
+    pub(crate) const MAX_BYTES: u64 = SharedHeap::MAX_BYTES / 8 * 7;
+
+    pub(crate) fn new() -> Self {
+        Self { heap: Mutex::new(Heap::new()), bytes: AtomicU64::new(0) }
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns every node as its id, shape, length and items, oldest first.
+    pub(crate) fn save(&self) -> Vec<u32> {
+        let (heap, mut words) = (self.heap.lock(), Vec::new());
+        for id in heap.ids() {
+            words.extend([id.0, heap.shape(id).0, heap.len(id) as u32]);
+            words.extend(heap.items(id).iter().map(|item| item.0));
+        }
+        words
+    }
+
+    /// Adds the nodes that [`save`](Self::save) returned. Returns `None` unless each node gets the id that it had, which
+    /// requires that this store holds only a prefix of them.
+    pub(crate) fn restore(&self, mut words: &[u32]) -> Option<()> {
+        let mut heap = self.heap.lock();
+        while let Some(([id, shape, len], rest)) = words.split_first_chunk() {
+            let (items, rest) = rest.split_at_checked(*len as usize)?;
+            let (id, items) = (ValueId(*id), items.iter().copied().map(ValueId).collect::<Vec<_>>());
+            if id.is_immediate() || id.tag() == PLACE || heap.intern(id.tag(), ValueId(*shape), &items) != id {
+                return None;
+            }
+            words = rest;
+        }
+        self.bytes.store(heap.bytes(), Ordering::Relaxed);
+        words.is_empty().then_some(())
+    }
+}
+
+impl SharedValues {
+    pub(crate) fn new(store: Arc<SharedStore>) -> Self {
+        Self { store, local: Vec::new() }
+    }
+
+    /// Returns the shared id of the forced value `value`.
+    #[inline(always)]
+    pub(crate) fn export(&mut self, store: &mut Store, value: ValueId) -> Result<u32, Unstorable> {
+        if value.is_immediate() {
+            return Ok(value.0);
+        }
+        match store.heap.link(value) {
+            link if link == ValueId::NONE || value.is_lazy() => self.export_new(store, value),
+            link => Ok(link.0),
+        }
+    }
+
+    #[inline(never)]
+    fn export_new(&mut self, store: &mut Store, value: ValueId) -> Result<u32, Unstorable> {
+        let Self { store: shared, local } = self;
+        let mut heap = shared.heap.lock();
+        let id = export(&mut heap, local, store, value, &mut Vec::new());
+        shared.bytes.store(heap.bytes(), Ordering::Relaxed);
+        id.map(|id| id.0)
+    }
+
+    /// Returns the local id of the value with the shared id `id`.
+    #[inline(always)]
+    pub(crate) fn import(&mut self, store: &mut Store, id: u32) -> ValueId {
+        let id = ValueId(id);
+        if id.is_immediate() {
+            return id;
+        }
+        match self.local.get(id.payload() as usize) {
+            Some(known) if *known != ValueId::NONE => *known,
+            _ => import(&self.store.heap.lock(), &mut self.local, store, id),
+        }
+    }
+}
+
+fn remember(local: &mut Vec<ValueId>, store: &mut Store, shared: ValueId, value: ValueId) {
+    let at = shared.payload() as usize;
+    if local.len() <= at {
+        local.resize(at + 1024, ValueId::NONE);
+    }
+    local[at] = value;
+    store.heap.set_link(value, shared);
+}
+
+fn export(
+    heap: &mut SharedHeap,
+    local: &mut Vec<ValueId>,
+    store: &mut Store,
+    value: ValueId,
+    scratch: &mut Vec<ValueId>,
+) -> Result<ValueId, Unstorable> {
+    if value.is_immediate() || value == ValueId::SEQUENCE {
+        return Ok(value);
+    }
+    if value.is_lazy() && store.form(value) != Some(Symbolic::Unsplit) {
+        return Err((value, None));
+    }
+    if store.heap.link(value) != ValueId::NONE {
+        return Ok(store.heap.link(value));
+    }
+    if value.tag() == SET && store.dialect == Dialect::Tlc {
+        // TLC sorts a set when it fingerprints a state. If any two elements are incomparable, two neighbours are.
+        let mut pairs = store.items(value).windows(2);
+        if let Some((one, other)) = pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1])) {
+            return Err((one, Some(other)));
+        }
+    }
+    let (start, mut shape) = (scratch.len(), store.heap.shape(value));
+    if value.kind() == Kind::Function {
+        shape = export(heap, local, store, shape, scratch)?;
+    }
+    for at in 0..store.len(value) {
+        let item = store.item(value, at);
+        let item = if value.tag() == BOXED { item } else { export(heap, local, store, item, scratch)? };
+        scratch.push(item);
+    }
+    let shared = heap.intern(value.tag(), shape, &scratch[start..]);
+    scratch.truncate(start);
+    remember(local, store, shared, value);
+    Ok(shared)
+}
+
+fn import(heap: &SharedHeap, local: &mut Vec<ValueId>, store: &mut Store, id: ValueId) -> ValueId {
+    if id.is_immediate() || id == ValueId::SEQUENCE {
+        return id;
+    }
+    if let Some(known) = local.get(id.payload() as usize).filter(|known| **known != ValueId::NONE) {
+        return *known;
+    }
+    let shape = if id.tag() == FUNCTION { import(heap, local, store, heap.shape(id)) } else { heap.shape(id) };
+    let item = |item: &ValueId| if id.tag() == BOXED { *item } else { import(heap, local, store, *item) };
+    let items: Vec<_> = heap.items(id).iter().map(item).collect();
+    let value = store.heap.intern(id.tag(), shape, &items);
+    remember(local, store, id, value);
+    value
+}
