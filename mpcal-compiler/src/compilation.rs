@@ -15,6 +15,8 @@
 //!    field whose resource must implement the marker trait `Inbox`, and `back::rust::steps` emits calls such as
 //!    `self.network.read(section, &self.id)?`.
 
+#[cfg(feature = "interpret")]
+pub(crate) mod spec;
 mod translation;
 
 use std::collections::HashMap;

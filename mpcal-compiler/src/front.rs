@@ -11,3 +11,5 @@ pub(crate) mod load;
 pub(crate) mod resolve;
 pub(crate) mod root;
 pub(crate) mod seam;
+#[cfg(feature = "interpret")]
+pub(crate) mod spec;

@@ -51,3 +51,5 @@ pub use tools::{counterexample, names};
 
 #[cfg(feature = "interpret")]
 pub use compat::interpret;
+#[cfg(feature = "interpret")]
+pub use compilation::spec::{SpecCompilation, SpecOptions};

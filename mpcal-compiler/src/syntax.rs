@@ -35,6 +35,8 @@ use crate::syntax::ast::{Block, Module};
 
 use header::{Dialect, Header};
 use lex::{lex, LexerOutput, Token};
+#[cfg(feature = "interpret")]
+pub(crate) use module::parse_verbatim;
 pub(crate) use stale::{checksum_comment, stale_translation};
 
 /// The maximum nesting depth of expressions and statements.

@@ -25,7 +25,9 @@ pub struct Configuration {
     /// The entries of `CONSTANTS`, at most one for each name and module.
     pub(crate) overrides: Vec<Override>,
     /// The operators that the TLC configuration lists under keywords such as `INVARIANT` and `PROPERTY`.
-    named: Vec<SectionEntry>,
+    pub(crate) named: Vec<SectionEntry>,
+    /// The strings and model values, in source order.
+    pub(crate) words: Vec<Symbol>,
     /// The `CHECK_DEADLOCK` setting, or `None` if the configuration does not give it.
     pub check_deadlock: Option<bool>,
 }
@@ -66,11 +68,11 @@ enum SectionSupport {
 
 /// An operator named in a section of the configuration, such as `TypeOK` in `INVARIANT TypeOK`.
 #[derive(Clone, Copy, Debug)]
-struct SectionEntry {
-    keyword: &'static str,
+pub(crate) struct SectionEntry {
+    pub(crate) keyword: &'static str,
     section: SectionSupport,
-    name: Symbol,
-    span: Span,
+    pub(crate) name: Symbol,
+    pub(crate) span: Span,
 }
 
 #[cfg(feature = "interpret")]
@@ -82,7 +84,7 @@ impl Configuration {
 }
 
 #[cfg(feature = "interpret")]
-fn value(literal: &Literal) -> Value {
+pub(crate) fn value(literal: &Literal) -> Value {
     match literal {
         Literal::Bool(b) => Value::Bool(*b),
         Literal::Int(n) => Value::Int(*n),

@@ -151,7 +151,7 @@ fn collect(module: &Module, inner: &mut Vec<Symbol>, needed: &mut Vec<Name>) {
                 collect(nested, inner, needed);
             }
             Unit::Constants(_) | Unit::Variables(_) | Unit::Recursive(_) | Unit::Instance(_) => {}
-            Unit::Definition(_) | Unit::Assume(_) | Unit::Opaque => {}
+            Unit::Definition(_) | Unit::Assume(_) | Unit::Statement(_) | Unit::Opaque => {}
         }
     }
 }

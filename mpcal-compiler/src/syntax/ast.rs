@@ -36,6 +36,7 @@ pub(crate) struct Module {
 
 /// A declaration or definition in a module, a `define` section or a `LET`. The TLA+ grammar calls this a unit.
 #[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
 pub(crate) enum Unit {
     /// A declaration of constants with their arities: `CONSTANT C, Op(_, _)`.
     Constants(Vec<(Name, usize)>),
@@ -51,8 +52,22 @@ pub(crate) enum Unit {
     Instance(ModuleInstance),
     /// A nested module.
     Module(Module),
+    /// An assumption, axiom or theorem with its name. It occurs only in a module that is parsed verbatim.
+    Statement(Statement),
     /// A theorem or proof directive, which is parsed and then discarded.
     Opaque,
+}
+
+/// An assumption, axiom or theorem, without its proof: `THEOREM Name == e`.
+#[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
+pub(crate) struct Statement {
+    /// The name before `==`, if there is one.
+    pub name: Option<Name>,
+    /// The asserted formula, or `None` for `ASSUME … PROVE …`.
+    pub body: Option<Expr>,
+    /// `true` for `ASSUME` and `ASSUMPTION`, which a model checker evaluates.
+    pub is_assumption: bool,
 }
 
 /// A module instantiation: `I(a) == INSTANCE M WITH x <- e`.
@@ -128,6 +143,7 @@ pub(crate) enum PathSegment {
 
 /// The kind of an expression, with its operands.
 #[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
 pub(crate) enum ExprKind {
     /// An integer literal: `12` or `\hFF`.
     Number(i64),
@@ -190,8 +206,13 @@ pub(crate) enum ExprKind {
     TooLarge,
     /// A decimal literal such as `1.5`, which is parsed but never compiled.
     Decimal,
-    /// A reference to a subexpression or proof step, such as `Op!1!<<` or `<1>2`. It is parsed but never compiled.
-    Subexpression,
+    /// A reference to a subexpression or proof step, such as `Op!1!<<` or `<1>2`. It is never compiled.
+    ///
+    /// The list is that of [`Self::Qualified`], with the text of each selector as its name. The name of `!(a)` is `(`.
+    Subexpression(Vec<(Name, Vec<Expr>)>),
+    /// An expression with a label and the label's parameters: `l(x):: e`. It occurs only in a module that is parsed
+    /// verbatim.
+    Labelled(Name, Vec<Name>, Box<Expr>),
     /// A subscripted action. The fields are a flag (`true` for `[A]_v`, `false` for `<<A>>_v`), the action `A` and the
     /// subscript `v`.
     ///
@@ -202,8 +223,8 @@ pub(crate) enum ExprKind {
     ///
     /// It can occur in a checked specification, but is never compiled.
     Fair(bool, Box<Expr>, Box<Expr>),
-    /// A temporal formula such as `\EE x : A`, which is parsed but never compiled.
-    Temporal,
+    /// A temporal quantifier, `\EE x : F` or `\AA x : F`, which is never compiled.
+    Temporal(Vec<Name>, Box<Expr>),
 }
 
 /// An MPCal block: `--mpcal Name { … }`.

@@ -8,7 +8,6 @@ use nom::Parser;
 use super::expr::{boxed, expr, node, prefix_operator, primary};
 use super::lex::TokenKind;
 use super::tokens::{any_word, name, symbol, word, Res, Tokens};
-use super::MAX_DEPTH;
 use crate::syntax::ast::{Binding, Expr, ExprKind, Name, PathSegment};
 
 /// Parses a tuple, `<<a, b>>`, or an angle action, `<<A>>_v`.
@@ -33,7 +32,7 @@ pub(super) fn simple(i: Tokens<'_>) -> Res<'_, Expr> {
         matches!(t.kind, TokenKind::Word | TokenKind::Symbol("(" | "<<" | "{" | "[")) && prefix_operator(i).is_none()
     });
     match primary(i) {
-        Ok((rest, e)) if starts && !matches!(e.kind, ExprKind::Subexpression) => Ok((rest, e)),
+        Ok((rest, e)) if starts && !matches!(e.kind, ExprKind::Subexpression(_)) => Ok((rest, e)),
         Err(nom::Err::Failure(f)) => Err(nom::Err::Failure(f)),
         _ => i.fail("a subscript"),
     }
@@ -46,7 +45,7 @@ pub(super) fn simple(i: Tokens<'_>) -> Res<'_, Expr> {
 pub(super) fn separator_at_level(i: Tokens<'_>, separator: &'static str) -> bool {
     let (mut depth, mut bound) = (0usize, 0usize);
     for token in i.all() {
-        if depth > usize::from(MAX_DEPTH) {
+        if depth > usize::from(i.cx.max_depth()) {
             return false;
         }
         match token.kind {

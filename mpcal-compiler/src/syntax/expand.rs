@@ -216,8 +216,9 @@ pub(crate) fn children(kind: &mut ExprKind) -> Vec<&mut Expr> {
         | ExprKind::Tuple(list)
         | ExprKind::Set(list) => list.iter_mut().collect(),
         ExprKind::Prefix(_, a) | ExprKind::Postfix(_, a) | ExprKind::Field(a, _) | ExprKind::Lambda(_, a) => vec![a],
+        ExprKind::Labelled(_, _, a) => vec![a],
         ExprKind::Qualified(parts) => parts.iter_mut().flat_map(|(_, args)| args).collect(),
-        ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression | ExprKind::Temporal => Vec::new(),
+        ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression(_) | ExprKind::Temporal(..) => Vec::new(),
         ExprKind::Infix(_, a, b)
         | ExprKind::FunctionSet(a, b)
         | ExprKind::Action(_, a, b)
@@ -254,7 +255,7 @@ pub(crate) fn children(kind: &mut ExprKind) -> Vec<&mut Expr> {
                     }
                     Unit::Instance(instance) => list.extend(instance.with.iter_mut().map(|(_, e)| e)),
                     Unit::Constants(_) | Unit::Variables(_) | Unit::Recursive(_) => {}
-                    Unit::Assume(_) | Unit::Module(_) | Unit::Opaque => {}
+                    Unit::Assume(_) | Unit::Module(_) | Unit::Statement(_) | Unit::Opaque => {}
                 }
             }
             list.push(body);
@@ -490,7 +491,12 @@ impl Substitution<'_> {
                     self.map = saved;
                     instance.name.iter_mut().for_each(|name| self.bind(name));
                 }
-                Unit::Constants(_) | Unit::Variables(_) | Unit::Assume(_) | Unit::Module(_) | Unit::Opaque => {}
+                Unit::Constants(_)
+                | Unit::Variables(_)
+                | Unit::Assume(_)
+                | Unit::Module(_)
+                | Unit::Statement(_)
+                | Unit::Opaque => {}
             }
         }
     }

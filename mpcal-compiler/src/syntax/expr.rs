@@ -13,8 +13,9 @@ use super::reference::reference;
 use super::tokens::{any_word, measure_height, name, nested, record_height, symbol, word, Res, Tokens};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{self, Fixity, Op};
+use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Binding, Expr, ExprKind, Quantifier};
+use crate::syntax::ast::{Binding, Expr, ExprKind, Name, Quantifier};
 
 /// Parses an expression.
 pub(super) fn expr(i: Tokens<'_>) -> Res<'_, Expr> {
@@ -85,7 +86,8 @@ fn infix(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
         }
         let (read, inside) = measure_height(i.skip(1), |i| nested(i, |i| infix(i, Some(next))));
         let (rest, right) = read?;
-        height = height.max(inside) + u16::from(!matches!(next.0.name, "/\\" | "\\/"));
+        let is_junction = matches!(next.0.id, Op::And | Op::Or);
+        height = height.max(inside) + u16::from(!is_junction || i.cx.is_verbatim);
         record_height(rest, height)?;
         i = rest;
         e = match (last, e.kind) {
@@ -93,6 +95,10 @@ fn infix(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
             (Some("\\X"), ExprKind::Product(mut items)) if next.0.id == Op::Product => {
                 items.push(right);
                 Expr { kind: ExprKind::Product(items), span: e.span }
+            }
+            (_, kind) if is_junction && i.cx.is_verbatim => {
+                let operands = vec![Expr { kind, span: e.span }, right];
+                Expr { kind: ExprKind::Junction(next.0.id == Op::And, operands), span: e.span }
             }
             (_, kind) => join(next.0.name, Expr { kind, span: e.span }, right),
         };
@@ -212,7 +218,13 @@ fn labelled<'a>(start: Tokens<'a>, i: Tokens<'a>, left: Option<PrecedenceRange>)
     if infix_operator(rest).is_some() {
         return rest.fail("an operator that binds tighter than the one before the label");
     }
-    Ok((rest, Expr { span: start.span_to(rest), ..e }))
+    if !start.cx.is_verbatim {
+        return Ok((rest, Expr { span: start.span_to(rest), ..e }));
+    }
+    let (_, label) = name(start)?;
+    let words = start.all()[1..start.all().len() - i.all().len()].iter().filter(|t| t.kind == TokenKind::Word);
+    let parameters = words.map(|t| Name { text: Symbol::from(i.text(*t)), span: t.span }).collect();
+    Ok((rest, node(start, rest, ExprKind::Labelled(label, parameters, Box::new(e)))))
 }
 
 /// Parses a junction list: items bulleted by `/\` or `\/` in the same column.
@@ -225,7 +237,7 @@ fn junction<'a>(start: Tokens<'a>, bullet: &'static str) -> Res<'a, Expr> {
         items.push(item);
         i = rest.with_column(start.column);
     }
-    if items.len() == 1 {
+    if items.len() == 1 && !i.cx.is_verbatim {
         return Ok((i, items.remove(0)));
     }
     Ok((i, node(start, i, ExprKind::Junction(bullet == "/\\", items))))
@@ -254,8 +266,8 @@ pub(super) fn primary(i: Tokens<'_>) -> Res<'_, Expr> {
             "\\E" => quantified(i, Quantifier::Exists),
             "\\AA" | "\\EE" => {
                 let bound = delimited(symbol(s), separated_list1(symbol(","), name), symbol(":"));
-                let (rest, _) = (bound, expr).parse(i)?;
-                Ok((rest, node(i, rest, ExprKind::Temporal)))
+                let (rest, (names, body)) = (bound, boxed).parse(i)?;
+                Ok((rest, node(i, rest, ExprKind::Temporal(names, body))))
             }
             _ if i.skip(1).is_symbol("(") => nonfix(i, s),
             _ if i.skip(1).is_symbol("!") => reference(i),
@@ -308,7 +320,11 @@ fn fairness(start: Tokens<'_>) -> Res<'_, Expr> {
             let subscript = Expr { kind: ExprKind::Name(name.text), span: name.span };
             fair(subscript, args.remove(0))
         }
-        ExprKind::Qualified(parts) if parts.last().is_some_and(|(_, args)| args.len() == 1) => ExprKind::Temporal,
+        ExprKind::Qualified(mut parts) if parts.last().is_some_and(|(_, args)| args.len() == 1) => {
+            let (last, args) = parts.last_mut().expect("a qualified name has parts");
+            let (span, action) = (Span { end: last.span.end, ..subscript.span }, args.remove(0));
+            fair(Expr { kind: ExprKind::Qualified(parts), span }, action)
+        }
         _ => return i.fail("("),
     };
     Ok((i, node(start, i, kind)))
@@ -332,7 +348,7 @@ fn number<'a>(i: Tokens<'a>, token: Token) -> Res<'a, Expr> {
     Ok((i.skip(1), Expr { kind, span: token.span }))
 }
 
-fn unescape(text: &str) -> String {
+pub(super) fn unescape(text: &str) -> String {
     let mut value = String::with_capacity(text.len());
     let mut chars = text.chars();
     while let Some(c) = chars.next() {

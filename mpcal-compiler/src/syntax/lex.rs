@@ -58,6 +58,9 @@ pub(crate) struct LexerOutput {
 pub(crate) enum LexerStop {
     /// The text is a TLA+ module. The lexer stops at the `====` that ends the module.
     End,
+    /// Like [`Self::End`], but the module's TLA+ translation is not skipped.
+    #[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads translations"))]
+    EndWithTranslation,
     /// Lex an MPCal or PlusCal block, up to the `}` that matches its first `{`, or up to `end algorithm` in P-syntax.
     BlockEnd,
     /// The text is neither a module nor a block, such as a TLC configuration. The lexer stops at the end of the text.
@@ -185,6 +188,8 @@ impl<'s> Lexer<'s, '_> {
     }
 
     fn run(&mut self, until: LexerStop) {
+        let skips_translation = until == LexerStop::End;
+        let until = if until == LexerStop::EndWithTranslation { LexerStop::End } else { until };
         let header = if until == LexerStop::BlockEnd { header::at(self.text, self.at) } else { None };
         let dialect = header.map_or(Dialect::Mpcal, |header| header.dialect);
         let block = if dialect == Dialect::Mpcal { "the MPCal block" } else { "the algorithm" };
@@ -225,7 +230,7 @@ impl<'s> Lexer<'s, '_> {
                 if let Some(at) = line.find('\r') {
                     warn_stray_return(self.source.span(self.at + at..self.at + line.len()), self.out);
                 }
-                if until == LexerStop::End && is_marker(line, BEGIN_TRANSLATION) {
+                if skips_translation && is_marker(line, BEGIN_TRANSLATION) {
                     self.skip_translation();
                 } else {
                     self.advance(length);

@@ -16,11 +16,34 @@ use crate::base::diagnostic::Diagnostics;
 use crate::base::operators::{self, Op};
 use crate::base::source::Source;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Definition, Expr, ExprKind, Module, ModuleInstance, Name, Unit};
+use crate::syntax::ast::{Definition, Expr, ExprKind, Module, ModuleInstance, Name, Statement, Unit};
 
 /// Parses a whole module. A unit with a syntax error is reported and skipped.
 pub(super) fn parse_module(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Module {
-    let cx = ParseContext::new(source);
+    parse_in(ParseContext::new(source), tokens, out)
+}
+
+/// Parses a module as SANY reads it, for the model checker. Returns the module, and its words and strings in source order.
+///
+/// A TLA+ translation is part of [`Module::units`], and the tree keeps theorems and expression labels.
+#[cfg(feature = "interpret")]
+pub(crate) fn parse_verbatim(source: &Source, out: &mut Diagnostics) -> (Module, Vec<std::sync::Arc<str>>) {
+    let tokens = super::lex::lex(source, 0, super::lex::LexerStop::EndWithTranslation, out).tokens;
+    let (mut seen, mut words) = (std::collections::HashSet::new(), Vec::new());
+    for token in tokens.iter().filter(|token| matches!(token.kind, TokenKind::Word | TokenKind::String)) {
+        let text = source.slice(token.span);
+        if seen.insert(text) {
+            let is_string = token.kind == TokenKind::String;
+            words.push(if is_string { super::expr::unescape(&text[1..text.len() - 1]).into() } else { text.into() });
+        }
+    }
+    let mut cx = ParseContext::new(source);
+    cx.is_verbatim = true;
+    (parse_in(cx, &tokens, out), words)
+}
+
+fn parse_in(cx: ParseContext<'_>, tokens: &[Token], out: &mut Diagnostics) -> Module {
+    let source = cx.source;
     let start = Tokens::new(&cx, tokens, false);
     let module = match module(start) {
         Ok((rest, mut module)) => {
@@ -129,9 +152,12 @@ fn unit(i: Tokens<'_>) -> Res<'_, Unit> {
         "CONSTANT" | "CONSTANTS" => separated_list1(symbol(","), operator_shape).map(Unit::Constants).parse(i.skip(1)),
         "RECURSIVE" => separated_list1(symbol(","), operator_shape).map(Unit::Recursive).parse(i.skip(1)),
         "VARIABLE" | "VARIABLES" => separated_list1(symbol(","), name).map(Unit::Variables).parse(i.skip(1)),
-        "ASSUME" | "ASSUMPTION" | "AXIOM" => {
-            let (rest, _) = opt(terminated(name, symbol("=="))).parse(i.skip(1))?;
-            expr.map(Unit::Assume).parse(rest)
+        keyword @ ("ASSUME" | "ASSUMPTION" | "AXIOM") => {
+            let (rest, (name, body)) = (opt(terminated(name, symbol("=="))), expr).parse(i.skip(1))?;
+            if !i.cx.is_verbatim {
+                return Ok((rest, Unit::Assume(body)));
+            }
+            Ok((rest, Unit::Statement(Statement { name, body: Some(body), is_assumption: keyword != "AXIOM" })))
         }
         "THEOREM" | "LEMMA" | "PROPOSITION" | "COROLLARY" => proof::theorem(i.skip(1)),
         "USE" | "HIDE" => proof::use_or_hide(i.skip(1)),

@@ -1,4 +1,4 @@
-//! The parser for the theorems and proofs of TLA+ version 2. They are checked for syntax and then discarded.
+//! The parser for the theorems and proofs of TLA+ version 2. Proofs are checked for syntax and then discarded.
 //!
 //! Grammar: *TLA+2: A Preliminary Guide*, section 7.
 
@@ -14,14 +14,17 @@ use super::lex::{Token, TokenKind};
 use super::module::{inner_definition, operator_shape};
 use super::reference::is_operator;
 use super::tokens::{name, nested, symbol, word, Res, Tokens};
-use crate::syntax::ast::Unit;
+use crate::syntax::ast::{Statement, Unit};
 
 /// Parses the statement and the optional proof after the keyword `THEOREM`.
 pub(super) fn theorem(i: Tokens<'_>) -> Res<'_, Unit> {
-    let (i, _) = opt(terminated(name, symbol("=="))).parse(i)?;
-    let (i, ()) = statement(i)?;
+    let (i, name) = opt(terminated(name, symbol("=="))).parse(i)?;
+    let is_formula = !i.skip(usize::from(i.is_symbol("[]"))).is_word("ASSUME");
+    let (i, body) = if is_formula { expr.map(Some).parse(i)? } else { (statement(i)?.0, None) };
     let (i, ()) = optional_proof(i.within_proof(true), OUTSIDE)?;
-    Ok((i.within_proof(false), Unit::Opaque))
+    let unit =
+        if i.cx.is_verbatim { Unit::Statement(Statement { name, body, is_assumption: false }) } else { Unit::Opaque };
+    Ok((i.within_proof(false), unit))
 }
 
 /// Parses the facts and definitions after the keyword `USE` or `HIDE`.

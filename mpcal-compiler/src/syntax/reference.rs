@@ -45,7 +45,7 @@ pub(super) fn reference(start: Tokens<'_>) -> Res<'_, Expr> {
     }
     let span = start.span_to(i);
     let kind = match (selects, parts.len()) {
-        (true, _) => ExprKind::Subexpression,
+        (true, _) => ExprKind::Subexpression(parts),
         (false, 1) => {
             let (found, args) = parts.swap_remove(0);
             if args.is_empty() {

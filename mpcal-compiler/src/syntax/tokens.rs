@@ -18,6 +18,9 @@ use crate::base::source::{Source, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::Name;
 
+/// The factor by which the nesting limits are higher in a module that is parsed verbatim.
+const VERBATIM_FACTOR: u16 = 10;
+
 /// The state that all parsers share: the source, the farthest failure so far, and the diagnostics.
 pub(super) struct ParseContext<'a> {
     pub(super) source: &'a Source,
@@ -32,6 +35,9 @@ pub(super) struct ParseContext<'a> {
     /// The depth that operator chains add to the most recently parsed syntax tree. A chain such as `a + b + …` looks
     /// flat, but each `+` adds a level to the tree. [`MAX_CHAIN`] limits this depth.
     height: Cell<u16>,
+    /// `true` to keep what only the model checker needs: statements with their names, expression labels, and the
+    /// nesting of conjunctions and disjunctions. No code is generated from such a tree, so it may also be deeper.
+    pub(super) is_verbatim: bool,
 }
 
 impl<'a> ParseContext<'a> {
@@ -43,7 +49,17 @@ impl<'a> ParseContext<'a> {
             too_deep: Cell::default(),
             unclosed_body: Cell::default(),
             height: Cell::default(),
+            is_verbatim: false,
         }
+    }
+
+    /// Returns the maximum nesting depth.
+    pub(super) fn max_depth(&self) -> u16 {
+        MAX_DEPTH * if self.is_verbatim { VERBATIM_FACTOR } else { 1 }
+    }
+
+    fn max_chain(&self) -> u16 {
+        MAX_CHAIN * if self.is_verbatim { VERBATIM_FACTOR } else { 1 }
     }
 
     /// Records that a parser failed at the source position `at` because it expected `what`. Only the failures furthest
@@ -230,7 +246,7 @@ fn alternatives(expected: &[&str]) -> String {
 
 /// Runs `parser` one nesting level deeper, or fails if that would exceed [`MAX_DEPTH`].
 pub(super) fn nested<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a>) -> Res<'a, T>) -> Res<'a, T> {
-    if i.depth >= MAX_DEPTH {
+    if i.depth >= i.cx.max_depth() {
         return too_deep(i);
     }
     let (rest, value) = parser(Tokens { depth: i.depth + 1, ..i })?;
@@ -239,7 +255,7 @@ pub(super) fn nested<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a>) -> Re
 
 /// Reports that the nesting is too deep, at most once per parse, and returns an unrecoverable error.
 pub(super) fn too_deep<'a, T>(i: Tokens<'a>) -> Res<'a, T> {
-    give_up(i, format!("nested more than {MAX_DEPTH} levels deep"))
+    give_up(i, format!("nested more than {} levels deep", i.cx.max_depth()))
 }
 
 fn give_up<'a, T>(i: Tokens<'a>, message: String) -> Res<'a, T> {
@@ -264,8 +280,8 @@ pub(super) fn measure_height<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a
 /// nested in its operands. Fails if the limit is exceeded. Otherwise records the height, so that an enclosing chain can
 /// include it.
 pub(super) fn record_height(i: Tokens<'_>, height: u16) -> Res<'_, ()> {
-    if height > MAX_CHAIN {
-        return give_up(i, format!("a chain of more than {MAX_CHAIN} parts"));
+    if height > i.cx.max_chain() {
+        return give_up(i, format!("a chain of more than {} parts", i.cx.max_chain()));
     }
     i.cx.height.set(height.max(i.cx.height.get()));
     Ok((i, ()))

@@ -229,7 +229,12 @@ fn for_each_name(unit: &Unit, local: bool, f: &mut dyn FnMut(&Name)) {
         Unit::Variables(list) => list.iter().for_each(f),
         Unit::Definition(d) if local || !d.local => f(&d.name),
         Unit::Instance(i) => i.name.iter().for_each(f),
-        Unit::Definition(_) | Unit::Recursive(_) | Unit::Assume(_) | Unit::Module(_) | Unit::Opaque => {}
+        Unit::Definition(_)
+        | Unit::Recursive(_)
+        | Unit::Assume(_)
+        | Unit::Module(_)
+        | Unit::Statement(_)
+        | Unit::Opaque => {}
     }
 }
 
@@ -247,7 +252,12 @@ fn collect_bound_in_unit(unit: &Unit, out: &mut NameSources) {
             i.with.iter().for_each(|(_, e)| collect_bound_in_expr(e, out));
         }
         Unit::Assume(e) => collect_bound_in_expr(e, out),
-        Unit::Constants(_) | Unit::Variables(_) | Unit::Recursive(_) | Unit::Module(_) | Unit::Opaque => {}
+        Unit::Constants(_)
+        | Unit::Variables(_)
+        | Unit::Recursive(_)
+        | Unit::Module(_)
+        | Unit::Statement(_)
+        | Unit::Opaque => {}
     }
 }
 

@@ -297,10 +297,16 @@ impl<'s> ConfigurationParser<'s> {
             }
             // TLC removes the quotes and leaves escapes as they are written.
             [Token { kind: TokenKind::String, .. }, ..] if !has_escaped_star(text) => {
-                Literal::Str(text[1..text.len() - 1].into())
+                let string = text[1..text.len() - 1].into();
+                self.found.words.push(string);
+                Literal::Str(string)
             }
             _ if matches!(text, "TRUE" | "FALSE") => Literal::Bool(text == "TRUE"),
-            _ => return self.word(VALUE).map(Literal::Model).map_err(suggest_definition),
+            _ => {
+                let name = self.word(VALUE).map_err(suggest_definition)?;
+                self.found.words.push(name);
+                return Ok(Literal::Model(name));
+            }
         };
         self.advance();
         Ok(value)

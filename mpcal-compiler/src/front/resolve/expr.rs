@@ -125,8 +125,8 @@ impl Resolver<'_, '_> {
                 ExprKind::Int(0)
             }
             A::Decimal => self.opaque(span, "there are no real numbers at run time"),
-            A::Subexpression => self.opaque(span, "it names a part of a formula, as proofs do"),
-            A::Action(..) | A::Fair(..) | A::Temporal => {
+            A::Subexpression(_) | A::Labelled(..) => self.opaque(span, "it names a part of a formula, as proofs do"),
+            A::Action(..) | A::Fair(..) | A::Temporal(..) => {
                 self.opaque(span, "it is an action or temporal formula, not a state expression")
             }
         };
@@ -252,7 +252,12 @@ impl Resolver<'_, '_> {
                     definitions.push(LetDefinition { bound, parameters, body: value });
                 }
                 Unit::Instance(instance) => self.let_instance(instance, &mut definitions),
-                Unit::Constants(_) | Unit::Variables(_) | Unit::Assume(_) | Unit::Module(_) | Unit::Opaque => {}
+                Unit::Constants(_)
+                | Unit::Variables(_)
+                | Unit::Assume(_)
+                | Unit::Module(_)
+                | Unit::Statement(_)
+                | Unit::Opaque => {}
             }
         }
         ExprKind::Let(definitions, self.boxed(body))

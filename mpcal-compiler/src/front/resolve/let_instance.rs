@@ -112,7 +112,7 @@ impl<'a> Resolver<'a, '_> {
                 Unit::Constants(list) => found.extend(list.iter().map(|(n, arity)| (n, *arity))),
                 Unit::Variables(list) => found.extend(list.iter().map(|n| (n, 0))),
                 Unit::Recursive(_) | Unit::Definition(_) | Unit::Instance(_) => {}
-                Unit::Module(_) | Unit::Assume(_) | Unit::Opaque => {}
+                Unit::Module(_) | Unit::Assume(_) | Unit::Statement(_) | Unit::Opaque => {}
             }
         }
         found

@@ -259,7 +259,7 @@ impl<'a> Resolver<'a, '_> {
                 }
             }
             Unit::Assume(e) if with.is_none() => self.assumes.push((id, e)),
-            Unit::Assume(_) | Unit::Opaque => {}
+            Unit::Assume(_) | Unit::Statement(_) | Unit::Opaque => {}
         }
     }
 

@@ -333,7 +333,7 @@ impl<'a> Resolver<'a, '_> {
                 self.defined_in(instance.module.text, name, false, depth + 1).filter(is_shared)
             }
             Unit::Definition(_) | Unit::Instance(_) | Unit::Constants(_) | Unit::Variables(_) => None,
-            Unit::Recursive(_) | Unit::Assume(_) | Unit::Module(_) | Unit::Opaque => None,
+            Unit::Recursive(_) | Unit::Assume(_) | Unit::Module(_) | Unit::Statement(_) | Unit::Opaque => None,
         });
         own.or_else(|| found.extends.iter().find_map(|other| self.defined_in(other.text, name, false, depth + 1)))
     }

@@ -56,7 +56,7 @@ impl Hasher {
                 self.signatures(&i.parameters).name(&i.module).fields(&i.with)
             }
             Unit::Module(module) => self.word("module").module(module),
-            Unit::Opaque => self,
+            Unit::Statement(_) | Unit::Opaque => self,
         }
     }
 
@@ -121,12 +121,13 @@ impl Hasher {
             }
             ExprKind::Let(units, body) => self.word("let").units(units).expr(body),
             ExprKind::Lambda(parameters, body) => self.word("lambda").list(parameters, Self::name).expr(body),
+            ExprKind::Labelled(_, _, body) => self.expr(body),
             ExprKind::Qualified(parts) => {
                 self.word("qualified").list(parts, |hasher, (name, arguments)| hasher.name(name).exprs(arguments))
             }
             ExprKind::Action(is_box, action, frame) => self.word("action").flag(*is_box).expr(action).expr(frame),
             ExprKind::Fair(is_strong, frame, action) => self.word("fair").flag(*is_strong).expr(frame).expr(action),
-            ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression | ExprKind::Temporal => {
+            ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression(_) | ExprKind::Temporal(..) => {
                 self.word("opaque")
             }
         }

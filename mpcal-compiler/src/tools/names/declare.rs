@@ -110,7 +110,7 @@ impl DeclarationCollector<'_> {
                 self.module(module, whole, |_| {});
             }
             // A `RECURSIVE` operator is recorded at its definition, which follows.
-            Unit::Recursive(_) | Unit::Opaque => {}
+            Unit::Recursive(_) | Unit::Statement(_) | Unit::Opaque => {}
         }
     }
 
@@ -281,6 +281,6 @@ fn unit_span(unit: &Unit) -> Option<Span> {
         Unit::Assume(e) => Some(e.span),
         Unit::Instance(instance) => Some(instance.module.span),
         Unit::Module(module) => module.units.iter().filter_map(unit_span).reduce(Span::to),
-        Unit::Opaque => None,
+        Unit::Statement(_) | Unit::Opaque => None,
     }
 }

@@ -1,0 +1,177 @@
+//! The driver of the front end for plain TLA+: [`SpecCompilation`].
+
+use mpcal_eval::spec::Spec;
+
+use super::{Compilation, Options};
+use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
+use crate::base::source::{Source, Sources};
+use crate::base::stack::with_stack;
+use crate::front::load::ModuleReader;
+use crate::front::spec::load::{load, Translated};
+use crate::syntax;
+use crate::syntax::ast::Unit;
+
+/// The options of a [`SpecCompilation`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct SpecOptions {
+    /// The TLC configuration (`.cfg`), which gives the values of constants and the formulas to check.
+    pub configuration: Option<Source>,
+    /// `true` to order strings and model values as TLC does, even if the specification has an algorithm.
+    pub follow_tlc: bool,
+    /// The codes of the warnings to treat as errors.
+    pub deny: Vec<String>,
+}
+
+/// A TLA+ specification and its TLC configuration, parsed and resolved for the model checker.
+///
+/// A module with a PlusCal algorithm is read with the translation in its file. If it has none, or if it has an MPCal
+/// block, it is translated first, and [`sources`](Self::sources) has its text with that translation.
+///
+/// # Examples
+///
+/// ```
+/// use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+///
+/// let text = "---- MODULE Flip ----\nVARIABLE on\nInit == on = FALSE\nNext == on' = ~on\n====";
+/// let mut options = SpecOptions::default();
+/// options.configuration = Some(Source::new("Flip.cfg", "INIT Init NEXT Next"));
+/// let compilation = SpecCompilation::new(Source::new("Flip.tla", text), &|_| Ok(None), options);
+/// assert_eq!(compilation.spec().map(|spec| spec.variables.len()), Some(1));
+/// ```
+#[derive(Debug)]
+pub struct SpecCompilation {
+    sources: Sources,
+    diagnostics: Vec<Diagnostic>,
+    spec: Option<Spec>,
+    check_deadlock: Option<bool>,
+    has_mpcal_block: bool,
+}
+
+impl SpecCompilation {
+    /// Parses and resolves the module in `source`, and calls `reader` to obtain the modules that it needs.
+    ///
+    /// The work is done on a separate thread with a large stack, and the calling thread waits for it.
+    #[must_use]
+    pub fn new(source: Source, reader: &ModuleReader<'_>, options: SpecOptions) -> Self {
+        let mut compilation = with_stack(|| Self::resolve(source, reader, &options));
+        for denied in compilation.diagnostics.iter_mut().filter(|d| options.deny.iter().any(|code| *code == d.code)) {
+            denied.severity = Severity::Error;
+        }
+        if compilation.has_errors() {
+            compilation.spec = None;
+        }
+        compilation
+    }
+
+    fn resolve(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions) -> Self {
+        let mut out = Diagnostics::default();
+        let mut translator = Translator { reader, has_mpcal_block: false, failure: None };
+        let root = translator.translate(source);
+        let mut sources = Sources::new(root.source.clone());
+        let configuration = options.configuration.clone().and_then(|file| sources.add(file));
+        let mut configuration_problems = Diagnostics::default();
+        let configuration = configuration
+            .map(|file| (crate::front::configuration::parse(file, &mut configuration_problems), file.span(0..0)));
+        let files = load(&root, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
+        let check_deadlock = configuration.as_ref().and_then(|(configuration, _)| configuration.check_deadlock);
+        let Translator { has_mpcal_block, failure, .. } = translator;
+        if let Some(failure) = failure {
+            let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
+            return Self { sources, diagnostics, spec: None, check_deadlock, has_mpcal_block };
+        }
+        let algorithms = sources.files().filter(|file| syntax::has_plain_algorithm(file));
+        algorithms.filter_map(syntax::stale_translation).for_each(|warning| out.push(warning));
+        // After a syntax error, the skipped definitions would be reported as unknown names.
+        let is_parsed = !out.has_errors();
+        configuration_problems.iter().for_each(|problem| out.push(problem.clone()));
+        let configuration = configuration.as_ref().map(|(configuration, start)| (configuration, *start));
+        let spec = is_parsed
+            .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
+        Self { sources, diagnostics: out.sorted(), spec: spec.flatten(), check_deadlock, has_mpcal_block }
+    }
+
+    /// Returns the evaluator's input, or `None` if there is an error or no configuration.
+    #[must_use]
+    pub fn spec(&self) -> Option<&Spec> {
+        self.spec.as_ref()
+    }
+
+    /// Returns the source files. A location in the [`spec`](Self::spec) is the span with the same offsets.
+    #[must_use]
+    pub fn sources(&self) -> &Sources {
+        &self.sources
+    }
+
+    /// Returns the errors and warnings, sorted by source location.
+    ///
+    /// Warnings listed in [`SpecOptions::deny`] are returned as errors.
+    #[must_use]
+    pub fn diagnostics(&self) -> Vec<Diagnostic> {
+        self.diagnostics.clone()
+    }
+
+    /// Returns `true` if any diagnostic is an error.
+    #[must_use]
+    pub fn has_errors(&self) -> bool {
+        self.diagnostics.iter().any(|d| d.severity == Severity::Error)
+    }
+
+    /// Renders the diagnostics as text, with terminal colors if `styled` is `true`.
+    #[must_use]
+    pub fn report(&self, styled: bool) -> String {
+        crate::base::render::render(&self.sources, &self.diagnostics, styled)
+    }
+
+    /// Returns the configuration's `CHECK_DEADLOCK` setting, or `None` if it has none.
+    #[must_use]
+    pub fn check_deadlock(&self) -> Option<bool> {
+        self.check_deadlock
+    }
+
+    /// Returns `true` if the root module, or a module that it extends or instantiates, has an `--mpcal` block.
+    #[must_use]
+    pub fn has_mpcal_block(&self) -> bool {
+        self.has_mpcal_block
+    }
+}
+
+/// The step that adds a TLA+ translation to each module that needs one.
+struct Translator<'r> {
+    reader: &'r ModuleReader<'r>,
+    has_mpcal_block: bool,
+    /// The first compilation that failed to translate its module.
+    failure: Option<Compilation>,
+}
+
+impl Translator<'_> {
+    fn translate(&mut self, source: Source) -> Translated {
+        let is_mpcal = syntax::has_block(&source);
+        self.has_mpcal_block |= is_mpcal;
+        let has_algorithm = is_mpcal || syntax::has_plain_algorithm(&source);
+        if !has_algorithm || (!is_mpcal && has_translation(&source)) {
+            return Translated { source, has_algorithm, needs_tlc: false };
+        }
+        let options = Options { on_this_thread: true, ..Options::default() };
+        let compilation = Compilation::with_reader(source.clone(), self.reader, options);
+        if let (Some(text), Some(definitions)) = (compilation.rewritten_tla(), compilation.tla()) {
+            let needs_tlc = ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used));
+            return Translated { source: Source::new(source.path, text), has_algorithm, needs_tlc };
+        }
+        // A block without processes has no translation, but the rest of its module can still be used.
+        let is_fatal = |d: &Diagnostic| d.severity == Severity::Error && !matches!(d.code, "no-process" | "no-block");
+        if self.failure.is_none() && compilation.diagnostics().iter().any(is_fatal) {
+            self.failure = Some(compilation);
+        }
+        Translated { source, has_algorithm, needs_tlc: false }
+    }
+}
+
+/// Returns `true` if a module defines `Init` or `Next`, as every translation does.
+fn has_translation(source: &Source) -> bool {
+    let (module, _) = syntax::parse_verbatim(source, &mut Diagnostics::default());
+    module
+        .units
+        .iter()
+        .any(|unit| matches!(unit, Unit::Definition(d) if d.name.text == "Init" || d.name.text == "Next"))
+}

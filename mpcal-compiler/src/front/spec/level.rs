@@ -1,0 +1,213 @@
+//! Level checking, as in section 17.2 of *Specifying Systems*.
+//!
+//! Each operator gets a [`Signature`], so a call is checked without visiting the callee's body. Levels are lower bounds:
+//! a recursive call, a substitution and the parameters of a `LAMBDA` count as constant.
+
+use std::collections::HashMap;
+use std::fmt;
+
+use mpcal_eval::spec::{Builtin, LocalId, Parameter, Term, TermKind};
+
+use super::program::{span, EntityKind, Program};
+use crate::base::diagnostic::Diagnostic;
+
+/// The level of an expression.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Level {
+    #[default]
+    Constant,
+    State,
+    Action,
+    Temporal,
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Constant => "a constant",
+            Self::State => "a state function",
+            Self::Action => "an action",
+            Self::Temporal => "a temporal formula",
+        })
+    }
+}
+
+/// The way in which the level of a call depends on its arguments.
+#[derive(Clone, Default)]
+pub(super) struct Signature {
+    /// The level of a call with constant arguments.
+    pub level: Level,
+    parameters: Vec<Usage>,
+}
+
+/// The role of one parameter in a [`Signature`].
+#[derive(Clone, Copy)]
+struct Usage {
+    /// `true` if the level of a call is at least that of the argument.
+    raises_level: bool,
+    /// The highest level that the argument may have.
+    limit: Level,
+}
+
+const UNUSED: Usage = Usage { raises_level: false, limit: Level::Temporal };
+
+impl Signature {
+    /// Returns the signature of an entity whose body, if it has one, has not been checked.
+    pub(super) fn of(kind: &EntityKind, parameter_count: usize) -> Self {
+        let level = if matches!(kind, EntityKind::Variable) { Level::State } else { Level::Constant };
+        let raises_level = matches!(kind, EntityKind::Constant | EntityKind::Native(_));
+        Self { level, parameters: vec![Usage { raises_level, ..UNUSED }; parameter_count] }
+    }
+
+    /// Returns this signature with `count` more parameters at its start.
+    pub(super) fn after(&self, count: usize) -> Self {
+        let parameters = std::iter::repeat_n(UNUSED, count).chain(self.parameters.iter().copied()).collect();
+        Self { level: self.level, parameters }
+    }
+}
+
+/// Returns the signature of an operator, and the level errors in its body.
+pub(super) fn check(program: &Program, parameters: &[Parameter], body: &Term) -> (Signature, Vec<Diagnostic>) {
+    let mut checker = Checker { program, open: Vec::new(), operators: HashMap::new(), errors: Vec::new() };
+    let (signature, _) = checker.operator(parameters, body);
+    (signature, checker.errors)
+}
+
+/// The level of a term: the maximum of `level` and of the levels of some parameters.
+#[derive(Clone, Copy, Default)]
+struct Bound {
+    level: Level,
+    /// A bit for each index into [`Checker::open`]. Parameters after the first 64 count as constant.
+    parameters: u64,
+}
+
+impl Bound {
+    fn join(self, other: Self) -> Self {
+        Self { level: self.level.max(other.level), parameters: self.parameters | other.parameters }
+    }
+}
+
+fn bit(index: usize) -> u64 {
+    u32::try_from(index).ok().and_then(|index| 1u64.checked_shl(index)).unwrap_or(0)
+}
+
+struct Checker<'p> {
+    program: &'p Program,
+    /// The parameters in scope, each with the highest level that its uses so far allow.
+    open: Vec<(LocalId, Level)>,
+    /// The signature of each `LET` definition, and the enclosing parameters on which its level depends.
+    operators: HashMap<LocalId, (Signature, u64)>,
+    errors: Vec<Diagnostic>,
+}
+
+impl Checker<'_> {
+    fn operator(&mut self, parameters: &[Parameter], body: &Term) -> (Signature, u64) {
+        let first = self.open.len();
+        self.open.extend(parameters.iter().map(|parameter| (parameter.id, Level::Temporal)));
+        let bound = self.term(body);
+        let usage = |(at, (_, limit))| Usage { raises_level: bound.parameters & bit(first + at) != 0, limit };
+        let parameters = self.open.drain(first..).enumerate().map(usage).collect();
+        (Signature { level: bound.level, parameters }, bound.parameters & bit(first).wrapping_sub(1))
+    }
+
+    /// Returns the level of `term`, and reports an error if it is above `limit`.
+    fn limited(&mut self, term: &Term, limit: Level, role: &str) -> Bound {
+        let bound = self.term(term);
+        if bound.level > limit {
+            let error = Diagnostic::error("level", span(term.location), format!("{role} cannot be {}", bound.level));
+            self.errors.push(error.because(format!("expected at most {limit}")));
+            return Bound::default();
+        }
+        for (_, (_, known)) in self.open.iter_mut().enumerate().filter(|(at, _)| bound.parameters & bit(*at) != 0) {
+            *known = limit.min(*known);
+        }
+        bound
+    }
+
+    fn call(&mut self, signature: &Signature, parameters: u64, arguments: &[Term]) -> Bound {
+        let mut bound = Bound { level: signature.level, parameters };
+        for (at, argument) in arguments.iter().enumerate() {
+            let usage = signature.parameters.get(at).unwrap_or(&UNUSED);
+            let level = self.limited(argument, usage.limit, "this argument");
+            if usage.raises_level {
+                bound = bound.join(level);
+            }
+        }
+        bound
+    }
+
+    fn term(&mut self, term: &Term) -> Bound {
+        let mut bound = Bound::default();
+        match &term.kind {
+            TermKind::Call(entity, arguments) => {
+                return self.call(&self.program.entity(*entity).signature, 0, arguments)
+            }
+            TermKind::Builtin(builtin, operands) => return self.builtin(*builtin, operands),
+            TermKind::Local(id, arguments) => {
+                let Some(at) = self.open.iter().rposition(|(open, _)| open == id) else {
+                    let (signature, parameters) = self.operators.get(id).cloned().unwrap_or_default();
+                    return self.call(&signature, parameters, arguments);
+                };
+                bound.parameters = bit(at);
+            }
+            TermKind::Let(definitions, body) => {
+                for (id, definition) in definitions {
+                    let signature = self.operator(&definition.parameters, &definition.body);
+                    self.operators.insert(*id, signature);
+                }
+                return self.term(body);
+            }
+            _ => {}
+        }
+        term.each_child(|child| bound = bound.join(self.term(child)));
+        bound
+    }
+
+    fn builtin(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
+        const ACTION: (Level, &str) = (Level::Action, "this operand");
+        const SUBSCRIPT: (Level, &str) = (Level::State, "a subscript");
+        let (level, limits): (_, &[_]) = match builtin {
+            Builtin::Prime => (Level::Action, &[(Level::State, "a primed expression")]),
+            Builtin::Unchanged => (Level::Action, &[(Level::State, "the operand of `UNCHANGED`")]),
+            Builtin::Enabled => (Level::State, &[ACTION]),
+            Builtin::Compose => (Level::Action, &[ACTION, ACTION]),
+            Builtin::ActionOrStutter | Builtin::ActionAndChange => (Level::Action, &[ACTION, SUBSCRIPT]),
+            Builtin::WeakFairness | Builtin::StrongFairness => (Level::Temporal, &[ACTION, SUBSCRIPT]),
+            _ => return self.connective(builtin, operands),
+        };
+        for (operand, (limit, role)) in operands.iter().zip(limits) {
+            self.limited(operand, *limit, role);
+        }
+        Bound { level, parameters: 0 }
+    }
+
+    /// Checks a constant or temporal operator. Neither may combine an action with a temporal formula.
+    fn connective(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
+        let is_temporal = matches!(builtin, Builtin::Always | Builtin::Eventually | Builtin::LeadsTo);
+        let is_logical = matches!(builtin, Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Equivalent);
+        let (mut bound, mut action) = (Bound::default(), None);
+        for operand in operands {
+            let level = self.term(operand);
+            let is_allowed = matches!(
+                (builtin, &operand.kind),
+                (Builtin::Always, TermKind::Builtin(Builtin::ActionOrStutter, _))
+                    | (Builtin::Eventually, TermKind::Builtin(Builtin::ActionAndChange, _))
+                    | (Builtin::Always | Builtin::Eventually, TermKind::Let(..))
+            );
+            if level.level == Level::Action && !is_allowed {
+                action = action.or(Some(operand.location));
+            }
+            bound = bound.join(level);
+        }
+        if is_temporal {
+            bound = Bound { level: Level::Temporal, parameters: 0 };
+        }
+        if let Some(action) = action.filter(|_| bound.level == Level::Temporal && (is_temporal || is_logical)) {
+            self.errors.push(
+                Diagnostic::error("level", span(action), "an action cannot be an operand of a temporal formula")
+                    .help("write `[][A]_v` or `<><<A>>_v`, where `v` is the tuple of the variables"),
+            );
+        }
+        bound
+    }
+}

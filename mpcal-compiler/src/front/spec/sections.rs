@@ -1,0 +1,130 @@
+//! The sections of a configuration that name formulas, such as `SPECIFICATION` and `INVARIANT`.
+
+use mpcal_eval::spec::{Behaviour, NamedTerm, Spec, Term, TermKind};
+
+use super::instantiate::Instantiator;
+use super::level::Level;
+use super::overrides::Overrides;
+use super::program::{term, ModuleId, Program};
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::source::Span;
+use crate::front::configuration::{Configuration, SectionEntry};
+
+/// Returns the specification with the root module's assumptions and the formulas that the configuration names.
+pub(super) fn build(
+    program: &Program,
+    root: ModuleId,
+    overrides: &Overrides,
+    configuration: &Configuration,
+    out: &mut Diagnostics,
+) -> Spec {
+    let module = &program.modules[root];
+    let is_variable = |id: &&_| {
+        program.is_variable(**id)
+            && module.names.get(&program.entity(**id).name).is_some_and(|member| member.entity == **id)
+    };
+    let variables: Vec<_> = module.declarations.iter().filter(is_variable).map(|id| program.entity(*id).name).collect();
+    let mut instantiator = Instantiator::new(program, root, overrides, &variables);
+    let mut spec = Spec { variables: variables.iter().map(|name| (**name).into()).collect(), ..Spec::default() };
+    for NamedTerm { name, term } in &module.assumptions {
+        spec.assumptions.push(NamedTerm { name: name.clone(), term: instantiator.root_term(term) });
+    }
+    let (mut init, mut next) = (None, None);
+    for entry in &configuration.named {
+        let Some(formula) = formula(program, root, overrides, entry, out) else { continue };
+        let named = NamedTerm { name: (*entry.name).into(), term: instantiator.root_term(&formula) };
+        match entry.keyword {
+            "SPECIFICATION" => spec.behaviour = Some(Behaviour::Specification(named)),
+            "INIT" => init = Some(named),
+            "NEXT" => next = Some(named),
+            "SYMMETRY" => spec.symmetry = Some(named),
+            "VIEW" => spec.view = Some(named),
+            "ALIAS" => spec.alias = Some(named),
+            "INVARIANT" | "INVARIANTS" => spec.invariants.push(named),
+            "PROPERTY" | "PROPERTIES" => spec.properties.push(named),
+            "CONSTRAINT" | "CONSTRAINTS" => spec.constraints.push(named),
+            "ACTION_CONSTRAINT" | "ACTION_CONSTRAINTS" => spec.action_constraints.push(named),
+            "POSTCONDITION" | "POSTCONDITIONS" => spec.postconditions.push(named),
+            "_POSSIBLE" => spec.possibilities.push(named),
+            keyword => out.push(
+                Diagnostic::warning("configuration", entry.span, format!("`{keyword}` has no effect"))
+                    .because("only TLC evaluates it"),
+            ),
+        }
+    }
+    if let (Some(init), Some(next)) = (init, next) {
+        spec.behaviour = Some(Behaviour::InitAndNext(init, next));
+    }
+    spec.definitions = instantiator.finish(out);
+    spec
+}
+
+/// Returns a use of the operator that `entry` names, located at the operator's definition.
+fn formula(
+    program: &Program,
+    root: ModuleId,
+    overrides: &Overrides,
+    entry: &SectionEntry,
+    out: &mut Diagnostics,
+) -> Option<Term> {
+    let SectionEntry { keyword, name, span, .. } = *entry;
+    let module = &program.modules[root];
+    let error = |message| Diagnostic::error("configuration", span, message);
+    let Some(id) = module.names.get(&name).map(|member| member.entity).filter(|id| program.instantiated(*id).is_none())
+    else {
+        if let Some(super::reference::Target::Boolean(value)) = super::reference::built_in(&name) {
+            return Some(term(TermKind::Literal(mpcal_values::Value::Bool(value)), span));
+        }
+        let error = error(format!("module `{}` does not define `{name}`", module.name));
+        out.push(error.suggest(&name, module.names.keys().map(|known| &**known)));
+        return None;
+    };
+    let entity = program.entity(overrides.replacement(program, id).unwrap_or(id));
+    if !entity.parameters.is_empty() {
+        let error = error(format!("`{name}` has parameters, so `{keyword}` cannot name it"))
+            .and(entity.span, "it is defined here");
+        out.push(error.help("define an operator without parameters that applies it"));
+        return None;
+    }
+    if keyword.starts_with("INVARIANT") && entity.signature.level > Level::State {
+        let error = error(format!("the invariant `{name}` is not a state predicate"));
+        let help = match entity.signature.level {
+            Level::Temporal => "list it under `PROPERTY`".to_owned(),
+            Level::Constant | Level::State | Level::Action => {
+                format!("define `[][{name}]_vars` and list that under `PROPERTY`")
+            }
+        };
+        out.push(error.and(entity.span, format!("it is {}", entity.signature.level)).help(help));
+        return None;
+    }
+    Some(term(TermKind::Call(id, Vec::new()), entity.span))
+}
+
+/// Reports a configuration that defines its behaviours twice or by half, or that needs them and defines none.
+///
+/// `start` is the span of the start of the configuration.
+pub(super) fn check_behaviour(
+    spec: &Spec,
+    configuration: &Configuration,
+    start: Span,
+    follow_tlc: bool,
+    out: &mut Diagnostics,
+) {
+    let find = |keyword| configuration.named.iter().find(|entry| entry.keyword == keyword).map(|entry| entry.span);
+    let error = |span, message: &str| Diagnostic::error("configuration", span, message);
+    let has_formulas = !spec.invariants.is_empty() || !spec.properties.is_empty();
+    out.push(match (find("SPECIFICATION"), find("INIT"), find("NEXT")) {
+        (Some(specification), Some(other), _) | (Some(specification), _, Some(other)) => {
+            error(other, "`INIT` and `NEXT` cannot be combined with `SPECIFICATION`")
+                .and(specification, "the specification is named here")
+                .help("remove either `SPECIFICATION`, or `INIT` and `NEXT`")
+        }
+        (None, Some(init), None) => error(init, "the configuration has `INIT` but no `NEXT`"),
+        (None, None, Some(next)) => error(next, "the configuration has `NEXT` but no `INIT`"),
+        (None, None, None) if has_formulas || (follow_tlc && !spec.variables.is_empty()) => {
+            error(start, "the configuration names no specification")
+                .help("add `SPECIFICATION Spec`, or `INIT Init` and `NEXT Next`")
+        }
+        (Some(_), None, None) | (None, Some(_), Some(_)) | (None, None, None) => return,
+    });
+}
