@@ -144,5 +144,6 @@ pub use crate::search::graph::{Edge, Graph};
 pub use crate::search::interactive::{End, InteractiveStepper};
 pub use crate::search::limits::{Limits, Phase, Progress};
 pub use crate::search::liveness;
+pub use crate::search::memory::available_memory;
 pub use crate::search::walks::{random_walks, Walks};
 pub use crate::search::{check, Checkpoint, Error, SearchOptions, Spill, Strategy};

@@ -7,7 +7,10 @@ pub(crate) mod graph;
 pub(crate) mod interactive;
 pub(crate) mod limits;
 pub mod liveness;
+pub(crate) mod memory;
 pub(crate) mod pool;
+#[cfg(test)]
+mod test_system;
 pub(crate) mod walks;
 
 use std::io;
@@ -16,12 +19,13 @@ use std::time::Instant;
 
 use mpcal_values::EvalError;
 
-use self::breadth_first::{breadth_first, Counterexample, SearchResult};
-use self::depth_first::depth_first;
-use self::graph::Graph;
-use self::limits::{Limits, Phase, Progress, ProgressReporter};
+use self::breadth_first::{monitored_breadth_first, Counterexample, SearchResult};
+use self::depth_first::depth_first_until;
+use self::limits::{Deadline, Limits, Phase, Progress};
+use self::liveness::monitor::LivenessMonitor;
 use self::liveness::{Lasso, Property};
-use self::walks::{random_walks, Walks};
+use self::memory::MemoryWatch;
+use self::walks::{random_walks_until, Walks};
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Action, System, Worker};
 
@@ -85,10 +89,18 @@ impl Checkpoint {
 }
 
 /// Settings for spilling states to disk when they exceed a memory budget. Only breadth-first search supports spilling.
+///
+/// Nothing is written to disk until the budget is used up, so a generous budget costs nothing. A share of
+/// [`available_memory`](crate::available_memory), such as half, is a good default.
+///
+/// With these settings, [`check`] also watches the memory of the whole process, under every strategy. If that is about
+/// to run out, the search stops with an incomplete result, writes its checkpoint, and explains the cause in
+/// [`Report::stop_reason`].
 #[derive(Clone, Debug)]
 pub struct Spill {
-    /// The memory budget in bytes for the visited set and the frontier. Interned values and memoized transitions always
-    /// stay in memory and do not count against it.
+    /// The memory budget in bytes for the visited set and the frontier. The state graph for liveness checking stays
+    /// in memory, but counts against up to half of the budget. Interned values and memoized transitions stay in memory
+    /// and do not count.
     pub memory: u64,
     /// The directory in which anonymous temporary files are created.
     pub directory: PathBuf,
@@ -131,6 +143,15 @@ impl Default for SearchOptions {
     }
 }
 
+impl SearchOptions {
+    /// Starts the clock for the time limit, and the memory watch if there is a memory budget.
+    fn deadline(&self) -> Deadline {
+        let mut deadline = self.limits.deadline();
+        deadline.memory = self.spill.is_some().then(MemoryWatch::new);
+        deadline
+    }
+}
+
 /// The order in which a search explores states.
 #[derive(Clone, Copy, Debug)]
 pub enum Strategy {
@@ -143,14 +164,15 @@ pub enum Strategy {
 }
 
 /// Model-checks `system`: explores its states and then, if the search was complete and found no safety violation,
-/// checks the liveness `properties`.
+/// checks the liveness `properties`. From 100,000 states on, breadth-first search also checks them each time the number
+/// of states has quadrupled, and stops at a violation.
 ///
 /// Calls `on_progress` about once a second. The [crate documentation](crate) has an example.
 ///
 /// # Errors
 ///
-/// Returns `Err` if an initial value cannot be evaluated, the checkpoint cannot be resumed, or a spill or dump file
-/// cannot be used. A violation is not an error: it is reported in [`Report::verdict`].
+/// Returns `Err` if an initial value cannot be evaluated, a temporal formula is too complex, the checkpoint cannot be
+/// resumed, or a spill or dump file cannot be used. A violation is not an error: it is reported in [`Report::verdict`].
 pub fn check<S: System>(
     system: &S,
     properties: &[Property],
@@ -162,47 +184,37 @@ where
 {
     let start = Instant::now();
     let SearchOptions { limits, way, .. } = *search;
-    let deadline = limits.deadline();
+    let deadline = search.deadline();
+    let has_liveness = !properties.is_empty() && !matches!(way, Strategy::Walks(_));
+    let mut liveness = has_liveness.then(|| LivenessMonitor::new(system, properties)).transpose()?;
     let result = match way {
-        Strategy::BreadthFirst => breadth_first(system, search, on_progress)?,
-        Strategy::DepthFirst(bound) => depth_first(system, bound, limits, on_progress)?,
+        Strategy::BreadthFirst => monitored_breadth_first(system, search, &deadline, liveness.as_mut(), on_progress)?,
+        Strategy::DepthFirst(bound) => depth_first_until(system, bound, limits, &deadline, on_progress)?,
         Strategy::Walks(walks) => {
             // Finite walks cannot decide liveness properties, so the result is incomplete if there are any.
-            let result = random_walks(system, walks, limits, on_progress)?;
+            let result = random_walks_until(system, walks, limits, &deadline, on_progress)?;
             SearchResult { incomplete: result.incomplete || !properties.is_empty(), ..result }
         }
     };
     let worker = system.worker()?;
     let (mut incomplete, mut standstill) = (result.incomplete, Vec::new());
-    let verdict = match result.failure {
-        Some(Counterexample { failure, first, steps }) => {
+    let verdict = match (result.failure, liveness) {
+        (Some(Counterexample { failure, first, steps }), _) => {
             if failure.is_none() {
                 standstill = worker.standstill(last(&first, &steps));
             }
             Verdict::Violated(failure, states(&worker, &first, &steps))
         }
-        None if properties.is_empty() || incomplete => Verdict::Holds,
-        None => {
-            let (reporter, (generated, distinct, depth)) =
-                (ProgressReporter::new(on_progress, &deadline), (result.generated, result.distinct, result.depth));
-            let graph = Graph::of_cancellable(system, |known| {
-                let left = distinct.saturating_sub(known.into());
-                reporter.tick(|elapsed| Progress {
-                    phase: Phase::Behaviours,
-                    generated,
-                    distinct,
-                    depth,
-                    left,
-                    elapsed,
-                });
-                deadline.is_over()
-            });
-            incomplete = matches!(graph, Ok(None));
-            let result = graph.and_then(|graph| match graph {
-                Some(graph) => liveness::violated(system, &graph, properties),
-                None => Ok(None),
-            });
-            match result {
+        (None, None) => Verdict::Holds,
+        (None, Some(mut liveness)) => {
+            if !incomplete && !liveness.has_outcome() {
+                let SearchResult { generated, distinct, depth, .. } = result;
+                let elapsed = deadline.elapsed();
+                let counts = Progress { phase: Phase::Behaviours, generated, distinct, depth, left: 0, elapsed };
+                deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(0));
+                incomplete = !liveness.check_all(counts, &deadline, on_progress);
+            }
+            match liveness.into_outcome() {
                 Ok(None) => Verdict::Holds,
                 Ok(Some(Lasso { property, first, steps, back_to })) => {
                     if back_to.is_none() {
@@ -214,6 +226,9 @@ where
             }
         }
     };
+    if incomplete && matches!(verdict, Verdict::Holds) {
+        standstill.extend(deadline.reason.into_inner());
+    }
     Ok(Report {
         verdict,
         generated: result.generated,

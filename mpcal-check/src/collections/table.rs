@@ -161,7 +161,6 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     }
 
     /// Returns the entry with this key, or 0 if there is none.
-    #[cfg(any(test, feature = "runtime", feature = "interpret"))]
     #[inline(always)]
     pub(crate) fn get(&self, key: u128) -> u128 {
         let (at, slot) = self.find(key);

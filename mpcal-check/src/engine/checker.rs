@@ -95,8 +95,8 @@ impl<M: Model> Checker<M> {
     /// Adds the liveness property `<>P`: in every behaviour, `p` is true at some time.
     ///
     /// Only behaviours that satisfy the fairness declared by the model's processes are considered. Liveness properties
-    /// are checked after all states have been explored without a safety violation. That check keeps the whole state
-    /// graph in memory.
+    /// are checked after all states have been explored without a safety violation, and periodically in a large search.
+    /// That check keeps the whole state graph in memory.
     #[must_use]
     pub fn eventually(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
         self.property(name, [Box::new(p)], |[p]| p.eventually())
@@ -168,7 +168,7 @@ impl<M: Model> Checker<M> {
     /// Limits the memory for states to `bytes`, and spills the rest to anonymous temporary files in `directory`.
     ///
     /// By default all states stay in memory. Liveness checking keeps the whole state graph in memory regardless of this
-    /// limit.
+    /// limit. With a limit, the search also [stops](Report::stop_reason) if the process is about to run out of memory.
     #[must_use]
     pub fn memory(mut self, bytes: u64, directory: impl Into<PathBuf>) -> Self {
         self.search.spill = Some(Spill { memory: bytes, directory: directory.into() });

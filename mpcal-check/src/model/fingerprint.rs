@@ -62,6 +62,11 @@ impl Fingerprint {
         Self((other.0 >> 32).wrapping_sub(self.0 >> 32) << 32)
     }
 
+    /// Returns `true` if both fingerprints denote the same state. Only the high 96 bits take part.
+    pub(crate) fn is_same_state(self, other: Self) -> bool {
+        self.0 >> 32 == other.0 >> 32
+    }
+
     /// Returns the high 64 bits of the fingerprint, for use as a hash code. The low bits would make a poor hash code,
     /// because the lowest 32 are zero in every state's fingerprint.
     #[inline]

@@ -53,15 +53,6 @@ impl Formula {
     pub fn leads_to(self, other: Self) -> Self {
         (!self).or(other.eventually()).always()
     }
-
-    pub(crate) fn operator_count(&self) -> usize {
-        match self {
-            Self::Holds(_) => 0,
-            Self::Not(inner) => inner.operator_count(),
-            Self::All(parts) => parts.iter().map(Self::operator_count).sum(),
-            Self::Always(inner) => 1 + inner.operator_count(),
-        }
-    }
 }
 
 impl Not for Formula {

@@ -32,6 +32,8 @@ pub struct Report {
     ///
     /// A line either names the statement at which a process is blocked, or says that a process could run but has no
     /// fairness condition that forces it to.
+    ///
+    /// Without a counterexample, this holds at most the [reason why the search stopped](Self::stop_reason).
     pub standstill: Vec<String>,
     /// The error message if a requested checkpoint or state dump could not be written.
     pub unkept: Option<String>,
@@ -96,6 +98,15 @@ impl Report {
         !self.incomplete && !self.is_by_walks
     }
 
+    /// Returns the reason why an incomplete search has stopped, if memory was running out or the system has
+    /// [abandoned an evaluation](crate::System::stop_reason). The message for memory ends in advice.
+    ///
+    /// `Display` prints the reason too, on the line after the statistics.
+    #[must_use]
+    pub fn stop_reason(&self) -> Option<&str> {
+        self.standstill.first().filter(|_| matches!(self.verdict, Verdict::Holds)).map(String::as_str)
+    }
+
     /// Returns the archetype and the name of each label at which no step was taken.
     pub fn never_taken(&self) -> impl Iterator<Item = (&str, &str)> {
         self.taken.iter().filter(|(.., count)| *count == 0).map(|(archetype, label, _)| (&**archetype, &**label))
@@ -140,7 +151,9 @@ impl fmt::Display for Report {
                 }
             }
         }
-        self.standstill.iter().try_for_each(|why| writeln!(f, "   {why}"))?;
+        if self.stop_reason().is_none() {
+            self.standstill.iter().try_for_each(|why| writeln!(f, "   {why}"))?;
+        }
         let Self { generated, distinct, depth, elapsed, .. } = self;
         let states = if *generated == 1 { "state" } else { "states" };
         if self.is_by_walks {
@@ -150,6 +163,9 @@ impl fmt::Display for Report {
             if self.incomplete {
                 write!(f, "; a limit was reached, so not every state was explored")?;
             }
+        }
+        if let Some(reason) = self.stop_reason() {
+            write!(f, "\nstopped: {reason}")?;
         }
         let mut never = self.never_taken().peekable();
         if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() {

@@ -1,32 +1,35 @@
 //! Parallel, level-synchronous breadth-first search, which finds a shortest counterexample.
 //!
 //! Threads take blocks of states from the current level's frontier, expand them, and push the new successors to the
-//! next level's frontier. They pause together at the end of a level, and whenever the visited set must be spilled or a
-//! checkpoint is due.
-//!
-//! The visited set stores only fingerprints. A counterexample is reconstructed by following the parent fingerprints
-//! back to an initial state and then executing those steps again.
+//! next level's frontier. They pause together at the end of a level, and whenever the visited set must be spilled, or a
+//! checkpoint or a liveness check is due.
+
+mod counterexample;
+mod initial;
+#[cfg(test)]
+mod tests;
 
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use mpcal_values::EvalError;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
+use self::counterexample::FailedState;
 use crate::model::deltas::ComponentChanges;
 use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Worker};
 use crate::search::dump::Dump;
-use crate::search::limits::{Deadline, Limits, Phase, Progress, PROGRESS_INTERVAL};
+use crate::search::limits::{Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL};
+use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::pool::WorkerPool;
 use crate::search::{Checkpoint, Error, SearchOptions as Options};
 use crate::store::checkpoint::{self, SearchCounters};
 use crate::store::deduplicator::Deduplicator;
 use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
-use crate::store::visited::{VisitedEntry, VisitedSet};
+use crate::store::visited::VisitedSet;
 
 /// The maximum number of threads of a search, so that a mistyped number cannot exhaust the operating system's threads.
 const MAX_THREADS: usize = 256;
@@ -63,9 +66,6 @@ pub struct Counterexample {
     pub steps: Vec<(Action, Vec<u32>)>,
 }
 
-/// An initial state and the steps from it, each with the state that it leads to.
-type ReplayedPath = (Vec<u32>, Vec<(Action, Vec<u32>)>);
-
 /// The two queues of a breadth-first search. `level` holds the states at the current depth that remain to be explored.
 /// `next` collects their newly found successors.
 struct FrontierPair {
@@ -81,10 +81,13 @@ impl FrontierPair {
 }
 
 /// The state of a breadth-first search that all threads share.
-struct BreadthFirstSearch<'s, S> {
+struct BreadthFirstSearch<'s, 'm, S: System> {
     system: &'s S,
     limits: Limits,
-    deadline: Deadline,
+    deadline: &'s Deadline,
+    pace: Pace,
+    /// The memory budget for the visited set, the frontiers and the state graph, in bytes.
+    memory: u64,
     pool: WorkerPool,
     visited: VisitedSet,
     dump: Option<Mutex<Dump>>,
@@ -97,10 +100,15 @@ struct BreadthFirstSearch<'s, S> {
     has_admitted: AtomicBool,
     /// The violation or error to report, if the search has found one. If several states of a level fail, the state that
     /// was dequeued first is reported.
-    ///
-    /// The tuple holds the number of states dequeued before it in its level, its fingerprint, and the failure (`None`
-    /// for a deadlock).
-    failure: Mutex<Option<(usize, Fingerprint, Option<Failure>)>>,
+    failure: Mutex<Option<FailedState>>,
+    /// If the system checks states on discovery: for each block with a failure, the position of the failing state, and
+    /// the block's states from that one on.
+    unchecked: Mutex<Vec<(usize, Vec<u32>)>>,
+    liveness: Option<Mutex<&'s mut LivenessMonitor<'m, S>>>,
+    /// `true` if the search passes its expansions to `liveness`.
+    is_recording: bool,
+    /// The size of the visited set at which the threads pause for a liveness check.
+    liveness_due: u64,
     stop: AtomicBool,
     incomplete: AtomicBool,
     /// `true` if the count of distinct states is above the configured limit. The count is provisional: it drops if some
@@ -148,6 +156,20 @@ pub fn breadth_first<S: System>(
 where
     S::Worker: Send,
 {
+    monitored_breadth_first(system, options, &options.deadline(), None, on_progress)
+}
+
+/// Implements [`breadth_first`]. The search also stops once a periodic check of `liveness` has an outcome.
+pub(crate) fn monitored_breadth_first<S: System>(
+    system: &S,
+    options: &Options,
+    deadline: &Deadline,
+    liveness: Option<&mut LivenessMonitor<'_, S>>,
+    on_progress: &(dyn Fn(Progress) + Sync),
+) -> Result<SearchResult, Error>
+where
+    S::Worker: Send,
+{
     let Options { threads, limits, keep, spill, dump, .. } = options;
     let mut workers = (0..*threads.clamp(&1, &MAX_THREADS)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
@@ -164,7 +186,9 @@ where
     let mut search = BreadthFirstSearch {
         system,
         limits: *limits,
-        deadline: limits.deadline(),
+        deadline,
+        pace: Pace::default(),
+        memory,
         pool: WorkerPool::new(workers.len() - 1),
         visited,
         dump: dump.as_deref().map(Dump::create).transpose()?.map(Mutex::new),
@@ -172,6 +196,10 @@ where
         excluded: AtomicU64::new(counts.excluded),
         has_admitted: AtomicBool::new(counts.has_admitted),
         failure: Mutex::new(None),
+        unchecked: Mutex::default(),
+        is_recording: is_new && liveness.as_ref().is_some_and(|monitor| monitor.can_record()),
+        liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due()),
+        liveness: liveness.map(Mutex::new),
         stop: AtomicBool::new(false),
         incomplete: AtomicBool::new(false),
         may_exceed_limit: AtomicBool::new(false),
@@ -180,33 +208,43 @@ where
         due: AtomicU64::new(if keep.is_some() { MIN_CHECKPOINT_INTERVAL.as_millis() as u64 } else { u64::MAX }),
         is_due: AtomicBool::new(false),
     };
-    if is_new {
-        search.start(&system.initial()?, &mut workers[0], &mut frontiers.level).map_err(to_error)?;
-    }
     let (mut depth, mut unkept) = (counts.depth, None);
     let taken = |workers: &[S::Worker]| merge_coverage(workers.iter().map(Worker::taken).chain([counts.taken.clone()]));
     search.begin_level(depth + 1);
+    // A checkpoint has no generated states if its search stopped among the initial states. They are then listed again.
+    if counts.generated == 0 {
+        search.start(&mut workers[0], &mut frontiers.next).map_err(to_error)??;
+        if !*search.stop.get_mut() {
+            frontiers.advance();
+            search.visited.advance();
+            search.begin_level(1);
+        } else if let Some(Checkpoint { file, .. }) = keep.as_ref().filter(|_| search.failure.lock().is_none()) {
+            let generated = std::mem::take(search.generated.get_mut());
+            unkept = search.save_checkpoint(file, &mut frontiers, depth, taken(&workers)).err();
+            *search.generated.get_mut() = generated;
+        }
+    }
     while frontiers.level.len() > 0 && !search.stop.load(Ordering::Relaxed) {
         search.explore_level(&mut frontiers, &mut workers).map_err(to_error)?;
         search.visited.resolve_pending().map_err(to_error)?;
         if search.may_exceed_limit.swap(false, Ordering::Relaxed) && search.exceeds_state_limit() {
             search.stop_at_limit();
         }
-        if search.visited.is_nearly_full() {
-            search.visited.spill().map_err(to_error)?;
-        }
+        search.keep_to_budget().map_err(to_error)?;
         if frontiers.level.len() == 0 {
             depth += u64::from(search.has_admitted.swap(false, Ordering::Relaxed));
             frontiers.advance();
             search.visited.advance();
             search.begin_level(depth + 1);
         }
+        if frontiers.level.len() > 0 && search.check_liveness_if_due() {
+            break;
+        }
         // No checkpoint is written after a failure. The failing state counts as explored, so a resumed search would
         // miss it.
         let is_time = search.incomplete.load(Ordering::Relaxed) || search.is_due.load(Ordering::Relaxed);
         if let Some(Checkpoint { file, .. }) = keep.as_ref().filter(|_| is_time && search.failure.lock().is_none()) {
-            let saved = search.save_checkpoint(file, &mut frontiers, depth, taken(&workers));
-            unkept = saved.err().map(|error| format!("{}: {error}", file.display()));
+            unkept = search.save_checkpoint(file, &mut frontiers, depth, taken(&workers)).err();
         }
     }
     let unkept =
@@ -214,14 +252,10 @@ where
     // Reads the coverage first, because reconstructing a counterexample executes steps again and would count them
     // twice.
     let taken = taken(&workers);
-    let failure = search.failure.lock().take();
-    let failure = match failure {
-        Some((_, state, failure)) => {
-            let paths = search.visited.paths_to(state).map_err(to_error)?;
-            Some(search.counterexample(failure, &paths, &mut workers[0])?.ok_or(Error::Lost)?)
-        }
-        None => None,
-    };
+    let failure = search.counterexample(&mut frontiers, &mut workers[0], &to_error)?;
+    if let Some(counterexample) = failure.as_ref().filter(|_| system.checks_states_on_discovery()) {
+        depth = depth.max(counterexample.steps.len() as u64 + 1);
+    }
     Ok(SearchResult {
         distinct: search.distinct(),
         generated: search.generated.into_inner(),
@@ -267,18 +301,44 @@ pub(crate) fn merge_coverage(all: impl Iterator<Item = Vec<(String, String, u64)
     totals
 }
 
-impl<S: System> BreadthFirstSearch<'_, S>
+impl<'s, 'm, S: System> BreadthFirstSearch<'s, 'm, S>
 where
     S::Worker: Send,
 {
-    /// Adds the initial states `rows` to the visited set and to the frontier `level`.
-    fn start(&self, rows: &StateVector, worker: &mut S::Worker, level: &mut Frontier) -> io::Result<()> {
-        let width = self.system.width();
-        let entries: Vec<_> = rows.chunks(width).map(|row| VisitedEntry::new(worker.key(row), None)).collect();
-        self.generated.fetch_add(entries.len() as u64, Ordering::Relaxed);
-        let new = self.visited.add_all(&entries);
-        new.into_iter()
-            .try_for_each(|at| level.push(&rows[at as usize * width..][..width], ComponentChanges::default()))
+    /// Locks the liveness monitor, if the search passes its expansions to one.
+    fn recorder(&self) -> Option<MutexGuard<'_, &'s mut LivenessMonitor<'m, S>>> {
+        self.liveness.as_ref().filter(|_| self.is_recording).map(Mutex::lock)
+    }
+
+    /// Runs a periodic liveness check if one is due. Returns `true` if it has found a violation or failed.
+    fn check_liveness_if_due(&mut self) -> bool {
+        let is_due = self.visited.len() >= self.liveness_due && !*self.stop.get_mut();
+        let Some(mut monitor) = self.liveness.as_ref().filter(|_| is_due).map(Mutex::lock) else { return false };
+        let counts = self.counts(self.last_report.lock().depth, 0);
+        monitor.check_partial(counts, self.deadline, self.on_progress);
+        self.liveness_due = monitor.due() + self.excluded.load(Ordering::Relaxed);
+        if !monitor.has_outcome() && self.is_over() {
+            self.stop_at_limit();
+        }
+        monitor.has_outcome()
+    }
+
+    /// Spills the visited set if it is about to exceed its share of the memory budget. The state graph cannot be
+    /// spilled, so it reduces that share, down to a quarter of the budget.
+    fn keep_to_budget(&mut self) -> io::Result<()> {
+        if let Some(monitor) = &mut self.liveness {
+            self.visited.set_max_bytes(self.memory / 4 * 3 - monitor.get_mut().bytes().min(self.memory / 4 * 2));
+        }
+        if self.visited.is_nearly_full() {
+            self.visited.spill()?;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the search must stop for a reason other than its number of states.
+    fn is_over(&self) -> bool {
+        self.deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(self.visited.bytes()));
+        self.deadline.stops(self.system)
     }
 
     /// Explores the current level on all threads, until it is exhausted or the threads [must pause](Self::must_pause).
@@ -308,8 +368,6 @@ where
     ) -> io::Result<()> {
         let (width, mut unpacked) = (self.system.width(), Vec::new());
         let (mut expansion, mut deduplicator) = (Expansion::default(), Deduplicator::default());
-        // A block that has been taken is always explored completely, because a checkpoint stores only the blocks that
-        // remain in the frontier.
         while !self.must_pause() {
             let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };
@@ -318,17 +376,17 @@ where
             if self.visited.has_duplicates() {
                 states.retain(|state| !self.visited.is_duplicate(worker.key(state)));
             }
-            deduplicator.enqueue_new(&states, worker.expand(&states, &mut expansion), &self.visited, next)?;
-            self.count(from, &expansion);
-            if let Some(dump) = &self.dump {
-                let admitted =
-                    states.iter().zip(&expansion.statuses).filter(|(_, (is, _))| *is != Ok(StateStatus::Excluded));
-                admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
+            let count = self.explore_block(from, &states, worker, (&mut expansion, &mut deduplicator), next)?;
+            if count < states.len() {
+                // A checkpoint stores only the states that are in a frontier.
+                let mut level = level.lock();
+                states[count..].iter().try_for_each(|state| level.push(state, ComponentChanges::default()))?;
+                self.stop_at_limit();
             }
             if self.exceeds_state_limit() {
                 self.may_exceed_limit.store(true, Ordering::Relaxed);
             }
-            if self.deadline.is_over() {
+            if self.is_over() {
                 self.stop_at_limit();
             }
             let left = level.lock().len();
@@ -337,34 +395,82 @@ where
         Ok(())
     }
 
-    /// Updates the search's statistics after the successors of a block of states have been computed, and records any
-    /// failure or deadlock in the block. `from` is the number of states that were dequeued before this block in the
-    /// current level.
-    fn count(&self, from: usize, expansion: &Expansion) {
-        let (mut generated, mut excluded) = (expansion.steps.as_slice().len() as u64 + expansion.uncounted, 0);
-        for (at, (key, status)) in (from..).zip(expansion.keys.iter().zip(&expansion.statuses)) {
-            match status {
+    /// Expands the `block` of states, in batches if that is slow, and adds their new successors to `next`. `from` is the
+    /// number of states that were dequeued before the block in the current level.
+    ///
+    /// Returns the number of states that it has dealt with, which is less than the whole block if a limit was reached.
+    fn explore_block(
+        &self,
+        from: usize,
+        block: &[&StateVector],
+        worker: &mut S::Worker,
+        (expansion, deduplicator): (&mut Expansion, &mut Deduplicator),
+        next: &mut Frontier,
+    ) -> io::Result<usize> {
+        let (start, mut done) = (Instant::now(), 0);
+        while done < block.len() && !(done > 0 && start.elapsed() > BATCH_TIME && self.is_over()) {
+            let timer = self.pace.start();
+            let mut states = &block[done..block.len().min(done + timer.len)];
+            let view = worker.expand(states, expansion);
+            self.pace.finish(timer, states.len());
+            if self.deadline.is_abandoned(self.system) {
+                break;
+            }
+            let is_failure = |(status, count): &(Result<StateStatus, Failure>, usize)| match status {
+                Ok(status) => *count == 0 && *status == StateStatus::Goes && self.limits.deadlock,
+                Err(_) => true,
+            };
+            let failed = view.expansion.statuses.iter().position(is_failure);
+            if let Some(at) = failed {
+                let failure = view.expansion.statuses[at].0.clone().err();
+                self.fail(from + done + at, view.expansion.keys[at], states[at], failure);
+            }
+            let last = failed.filter(|_| self.system.checks_states_on_discovery());
+            if let Some(at) = last {
+                self.unchecked.lock().push((from + done + at, block[done + at..].concat()));
+                states = &states[..=at];
+            }
+            // The lock makes the graph and the frontier choose the same representative among equivalent states.
+            let mut recorder = self.recorder();
+            deduplicator.enqueue_new(states, view, &self.visited, next)?;
+            recorder.iter_mut().for_each(|monitor| monitor.record(states, view));
+            drop(recorder);
+            self.count(states.len(), expansion);
+            if let Some(dump) = &self.dump {
+                let admitted =
+                    states.iter().zip(&expansion.statuses).filter(|(_, (is, _))| *is != Ok(StateStatus::Excluded));
+                admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
+            }
+            done = if last.is_some() { block.len() } else { done + states.len() };
+        }
+        Ok(done)
+    }
+
+    /// Adds the first `len` states of `expansion` and their successors to the search's statistics.
+    fn count(&self, len: usize, expansion: &Expansion) {
+        let (mut generated, mut excluded) = (expansion.uncounted, 0);
+        for (status, count) in &expansion.statuses[..len] {
+            generated += *count as u64;
+            match (status, count) {
                 (Ok(StateStatus::Excluded), _) => excluded += 1,
                 // The TLA+ translation has a stuttering step once all processes have terminated, and TLC counts it.
                 (Ok(StateStatus::MayEnd), 0) | (Ok(StateStatus::Idles), _) => generated += 1,
-                (Ok(_), 0) if self.limits.deadlock => self.fail(at, *key, None),
-                (Ok(_), _) => {}
-                (Err(failure), _) => self.fail(at, *key, Some(failure.clone())),
+                (Ok(StateStatus::Goes | StateStatus::MayEnd) | Err(_), _) => {}
             }
         }
         self.generated.fetch_add(generated, Ordering::Relaxed);
         self.excluded.fetch_add(excluded, Ordering::Relaxed);
-        self.has_admitted.fetch_or(excluded < expansion.keys.len() as u64, Ordering::Relaxed);
+        self.has_admitted.fetch_or(excluded < len as u64, Ordering::Relaxed);
     }
 
-    /// Writes a checkpoint to `file` and schedules the next one.
+    /// Writes a checkpoint to `file` and schedules the next one. An error is a message for the user.
     fn save_checkpoint(
         &self,
         file: &Path,
         FrontierPair { level, next }: &mut FrontierPair,
         depth: u64,
         taken: Vec<(String, String, u64)>,
-    ) -> io::Result<()> {
+    ) -> Result<(), String> {
         let start = self.deadline.elapsed();
         let counts = SearchCounters {
             generated: self.generated.load(Ordering::Relaxed),
@@ -384,7 +490,7 @@ where
             Ordering::Relaxed,
         );
         self.is_due.store(false, Ordering::Relaxed);
-        saved
+        saved.map_err(|error| format!("{}: {error}", file.display()))
     }
 
     /// Returns the number of distinct states found so far. States that violate a constraint of the model are not
@@ -407,7 +513,9 @@ where
     /// ending, or the main loop has work to do on a single thread, such as spilling to disk or writing a checkpoint.
     fn must_pause(&self) -> bool {
         let flags = [&self.stop, &self.may_exceed_limit, &self.is_due];
-        self.visited.is_full() || flags.into_iter().any(|flag| flag.load(Ordering::Relaxed))
+        self.visited.is_full()
+            || self.visited.len() >= self.liveness_due
+            || flags.into_iter().any(|flag| flag.load(Ordering::Relaxed))
     }
 
     /// Records the start of level `depth` for progress reports.
@@ -428,74 +536,22 @@ where
             return;
         }
         last_report.after = elapsed;
-        let (generated, distinct) = (self.generated.load(Ordering::Relaxed), self.distinct());
-        let left = left + distinct.saturating_sub(last_report.distinct);
-        (self.on_progress)(Progress {
-            phase: Phase::States,
-            generated,
-            distinct,
-            depth: last_report.depth,
-            left,
-            elapsed,
-        });
+        let left = left + self.distinct().saturating_sub(last_report.distinct);
+        (self.on_progress)(self.counts(last_report.depth, left));
     }
 
-    /// Records that `state` has failed, and stops the search. `at` is the number of states that were dequeued before it
-    /// in the current level. If several states fail, the one with the lowest `at` is kept.
-    fn fail(&self, at: usize, state: Fingerprint, failure: Option<Failure>) {
+    fn counts(&self, depth: u64, left: u64) -> Progress {
+        let (generated, distinct) = (self.generated.load(Ordering::Relaxed), self.distinct());
+        Progress { phase: Phase::States, generated, distinct, depth, left, elapsed: self.deadline.elapsed() }
+    }
+
+    /// Records that `state` has failed, and stops the search. `position` is the number of states that were dequeued
+    /// before it in the current level. If several states fail, the one with the lowest position is kept.
+    fn fail(&self, position: usize, key: Fingerprint, state: &StateVector, failure: Option<Failure>) {
         let mut first = self.failure.lock();
-        if first.as_ref().is_none_or(|(known, ..)| at < *known) {
-            *first = Some((at, state, failure));
+        if first.as_ref().is_none_or(|first| position < first.position) {
+            *first = Some(FailedState { position, key, state: state.to_vec(), failure });
         }
         self.stop.store(true, Ordering::Relaxed);
-    }
-
-    /// Reconstructs the trace to a failure. Each of `paths` is a sequence of fingerprints that may lead to the failing
-    /// state. They are replayed in turn, until one can be followed to its end.
-    ///
-    /// Returns `None` if no path starts in an initial state.
-    fn counterexample(
-        &self,
-        failure: Option<Failure>,
-        paths: &[Vec<VisitedEntry>],
-        worker: &mut S::Worker,
-    ) -> Result<Option<Counterexample>, EvalError> {
-        let (initial, mut taken) = (self.system.initial()?, None);
-        for path in paths {
-            taken = self.replay_path(path, &initial, worker).or(taken);
-            if taken.as_ref().is_some_and(|(_, steps)| steps.len() + 1 == path.len()) {
-                break;
-            }
-        }
-        let Some((first, mut steps)) = taken else { return Ok(None) };
-        let last = steps.last().map_or(&first, |(_, state)| state);
-        let violating = failure.as_ref().and_then(|failure| failure.step(worker, last));
-        steps.extend(violating);
-        Ok(Some(Counterexample { failure, first, steps }))
-    }
-
-    /// Converts a path of fingerprints into real states and steps. At each state, takes the step whose successor has
-    /// the next fingerprint, and stops early if there is no such step.
-    ///
-    /// Returns `None` if no initial state has the first fingerprint.
-    fn replay_path(
-        &self,
-        path: &[VisitedEntry],
-        initial: &StateVector,
-        worker: &mut S::Worker,
-    ) -> Option<ReplayedPath> {
-        let mut initial = initial.chunks(self.system.width());
-        let is = |entry: &VisitedEntry, key| entry.is_same_state(VisitedEntry::new(key, None));
-        let first = initial.find(|row| path.first().is_some_and(|first| is(first, worker.key(row))))?.to_vec();
-        let (mut at, mut steps) = (first.clone(), Vec::new());
-        for next in path.iter().skip(1) {
-            let mut all = Vec::new();
-            // A failure in a state does not invalidate the successors that were visited before it.
-            let _ = worker.steps(&at, &mut |action, state| all.push((action, state.to_vec())));
-            let Some(step) = all.into_iter().find(|(_, state)| is(next, worker.key(state))) else { break };
-            at.clone_from(&step.1);
-            steps.push(step);
-        }
-        Some((first, steps))
     }
 }

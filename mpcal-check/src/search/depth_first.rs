@@ -1,6 +1,7 @@
 //! Depth-bounded depth-first search, which finds deep violations in large models with little memory.
 
 use std::collections::HashMap;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use mpcal_values::EvalError;
@@ -40,16 +41,30 @@ pub fn depth_first<S: System>(
     limits: Limits,
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
-    let (initial, worker) = (system.initial()?, system.worker()?);
-    let (seen, deadline) = (HashMap::new(), limits.deadline());
+    depth_first_until(system, bound, limits, &limits.deadline(), on_progress)
+}
+
+/// Implements [`depth_first`] with a clock that is already running.
+pub(crate) fn depth_first_until<S: System>(
+    system: &S,
+    bound: u64,
+    limits: Limits,
+    deadline: &Deadline,
+    on_progress: &dyn Fn(Progress),
+) -> Result<SearchResult, EvalError> {
+    let (worker, seen) = (system.worker()?, HashMap::new());
     let mut search =
         DepthFirstSearch { worker, limits, seen, generated: 0, excluded: 0, path: Vec::new(), stack: Vec::new() };
-    let reporter = ProgressReporter::new(on_progress, &deadline);
+    let reporter = ProgressReporter::new(on_progress, deadline);
     let (mut depth, mut incomplete, mut failure) = (0, false, None);
-    for first in initial.chunks(system.width()) {
+    let listed = system.each_initial(&mut |first| {
+        if search.generated > 0 && search.is_over(system, deadline) {
+            incomplete = true;
+            return ControlFlow::Break(());
+        }
         search.generated += 1;
         let mut violation = search.enter(first, 0).err();
-        while violation.is_none() && !(incomplete && search.is_over(&deadline)) {
+        while violation.is_none() && !(incomplete && search.is_over(system, deadline)) {
             depth = depth.max(search.stack.len() as u64);
             reporter.tick(|elapsed| search.progress(elapsed));
             let Some(steps) = search.stack.last_mut() else { break };
@@ -67,17 +82,26 @@ pub fn depth_first<S: System>(
                     violation = search.enter(&row, after).err();
                 }
             }
-            incomplete |= search.is_over(&deadline);
+            incomplete |= search.is_over(system, deadline);
+        }
+        if deadline.is_abandoned(system) {
+            incomplete = true;
+            return ControlFlow::Break(());
         }
         if let Some(violation) = violation {
             let mut steps = std::mem::take(&mut search.path);
             let last = steps.last().map_or(first, |(_, row)| row).to_vec();
             steps.extend(violation.as_ref().and_then(|failure| failure.step(&mut search.worker, &last)));
             failure = Some(Counterexample { failure: violation, first: first.to_vec(), steps });
-            break;
+            return ControlFlow::Break(());
         }
         search.stack.clear();
         search.path.clear();
+        ControlFlow::Continue(())
+    });
+    match listed {
+        Err(_) if deadline.is_abandoned(system) => incomplete = true,
+        listed => listed?,
     }
     let (generated, distinct) = (search.generated, search.distinct());
     let taken = merge_coverage(std::iter::once(search.worker.taken()));
@@ -94,9 +118,9 @@ impl<W: Worker> DepthFirstSearch<W> {
         Progress { phase: Phase::States, generated: self.generated, distinct: self.distinct(), depth, left, elapsed }
     }
 
-    /// Returns `true` if the search has reached the state limit or the time limit, or was interrupted.
-    fn is_over(&self, deadline: &Deadline) -> bool {
-        self.distinct() >= self.limits.states || deadline.is_over()
+    /// Returns `true` if the search has reached a limit or was interrupted.
+    fn is_over(&self, system: &impl System, deadline: &Deadline) -> bool {
+        self.distinct() >= self.limits.states || deadline.stops(system)
     }
 
     /// Visits the state `row`, and pushes its successors on the stack. `after` is the number of steps from the initial

@@ -1,44 +1,62 @@
-//! The complete state graph in memory, in compressed sparse row form. Liveness checking needs it because it visits
-//! states repeatedly.
+//! The state graph in memory, as adjacency lists in one array. Liveness checking needs it because it visits states
+//! repeatedly.
 
+pub(crate) mod builder;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
-use foldhash::HashMap;
-use hashbrown::hash_table::Entry;
-use hashbrown::HashTable;
+use mpcal_values::EvalError;
 
-use crate::model::fingerprint::checksum;
+use self::builder::GraphBuilder;
 use crate::model::system::{Action, Failure, StateVector, System, Worker};
 
-/// The reachable states of a system and the transitions between them, without self-loops.
+/// The reachable states of a system and the transitions between them, without the steps that change nothing.
 ///
-/// States are numbered from 0, with the initial states first.
+/// States are numbered from 0, with the initial states first. States with the same [key](Worker::key) are one state of
+/// the graph, which the first of them represents.
 pub struct Graph {
     width: usize,
     rows: Vec<u32>,
     initial: u32,
-    /// The start of each state's outgoing edges in `edges`. The edges of state `i` are
-    /// `edges[offsets[i]..offsets[i + 1]]`, so the last element is the total number of edges.
-    offsets: Vec<usize>,
+    /// For each state, the start and the end of its outgoing edges in `edges`, or [`UNEXPANDED`].
+    spans: Vec<[u32; 2]>,
     edges: Vec<Edge>,
-    /// The interned lists of fairness conditions, to which edges refer by index. An edge's list names each condition
-    /// whose action the edge is a step of, as an index into [`System::fairness`].
-    sets: Vec<Vec<u16>>,
+    /// The interned labels, to which edges refer by index. The first one is empty.
+    labels: Vec<Arc<EdgeLabel>>,
 }
 
-/// An outgoing transition of a state in a [`Graph`]. It always leads to a different state, because the graph omits
-/// self-loops.
+/// The span of a state whose successors are not known yet, or which a constraint excludes. No behaviour passes through
+/// such a state.
+const UNEXPANDED: [u32; 2] = [u32::MAX; 2];
+
+/// An outgoing transition of a state in a [`Graph`]. It leads to a different state, unless it changes only what
+/// [`Worker::key`] ignores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Edge {
     /// The index of the target state.
     pub to: u32,
-    /// An index into `Graph::sets`. That entry lists the fairness conditions for which this transition counts as a step
-    /// of the fair action.
-    set: u32,
+    /// An index into `Graph::labels`.
+    label: u32,
+}
+
+/// The facts about a transition other than its two states.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct EdgeLabel {
+    /// The conditions whose action the transition is a step of, as indices into [`System::fairness`].
+    fair: Vec<u16>,
+    /// The components, with their values, in which the successor differs from the state that represents it.
+    patch: Vec<[u32; 2]>,
+}
+
+/// Converts an error in the initial states to a failure.
+pub(crate) fn initial_failure(error: EvalError) -> Failure {
+    Failure::Evaluation("the initial state".into(), error)
 }
 
 impl Graph {
-    /// Builds the state graph of `system`. A state takes 4 bytes per component and 8 bytes per outgoing edge.
+    /// Builds the state graph of `system`. A state takes 8 bytes, 4 bytes per component and 8 bytes per outgoing edge.
     ///
     /// # Errors
     ///
@@ -57,85 +75,22 @@ impl Graph {
     ///
     /// Returns the first failure in a state or in one of its steps.
     pub fn of_cancellable<S: System>(system: &S, should_stop: impl Fn(u32) -> bool) -> Result<Option<Self>, Failure> {
-        let initial_failure = |error| Failure::Evaluation("the initial state".into(), error);
-        let mut worker = system.worker().map_err(initial_failure)?;
-        let mut graph = Self {
-            width: system.width(),
-            rows: Vec::new(),
-            initial: 0,
-            offsets: vec![0],
-            edges: Vec::new(),
-            sets: Vec::new(),
-        };
-        let mut ids = HashTable::new();
-        for row in system.initial().map_err(initial_failure)?.chunks(graph.width) {
-            graph.number(row, &mut ids);
-        }
-        graph.initial = graph.len();
-        let (mut known_sets, mut found, mut rows) = (HashMap::<Vec<u16>, u32>::default(), Vec::new(), Vec::new());
-        let (mut at, mut set) = (0, Vec::new());
-        while at < graph.len() {
-            if should_stop(graph.len()) {
-                return Ok(None);
-            }
-            worker.steps(&graph.rows[at as usize * graph.width..][..graph.width], &mut |action, row| {
-                found.push(action);
-                rows.extend_from_slice(row);
-            })?;
-            let begin = graph.edges.len();
-            for (action, row) in found.drain(..).zip(rows.chunks(graph.width)) {
-                let to = graph.number(row, &mut ids);
-                if to == at {
-                    continue;
-                }
-                set.clear();
-                worker.fair(graph.row(at), action, &mut set);
-                let known = known_sets.get(&set).copied();
-                let set = known.unwrap_or_else(|| {
-                    graph.sets.push(set.clone());
-                    let number = graph.sets.len() as u32 - 1;
-                    known_sets.insert(set.clone(), number);
-                    number
-                });
-                let edge = Edge { to, set };
-                if !graph.edges[begin..].contains(&edge) {
-                    graph.edges.push(edge);
-                }
-            }
-            rows.clear();
-            graph.offsets.push(graph.edges.len());
-            at += 1;
-        }
-        Ok(Some(graph))
-    }
-
-    /// Returns the index of a state in the graph, and first adds the state if it is new. `row` is the state, and `ids`
-    /// is a hash table of the indices of all states added so far.
-    fn number(&mut self, row: &StateVector, ids: &mut HashTable<u32>) -> u32 {
-        let (width, rows) = (self.width, &self.rows);
-        let at = |number: &u32| &rows[*number as usize * width..][..width];
-        let hash = |row: &StateVector| checksum(bytemuck::cast_slice(row));
-        match ids.entry(hash(row), |known| at(known) == row, |known| hash(at(known))) {
-            Entry::Occupied(known) => *known.get(),
-            Entry::Vacant(vacant) => {
-                let number = u32::try_from(rows.len() / width).expect("a graph has fewer than 2^32 states");
-                vacant.insert(number);
-                self.rows.extend_from_slice(row);
-                number
-            }
-        }
+        let (mut worker, mut builder) = (system.worker().map_err(initial_failure)?, GraphBuilder::new(system, true));
+        let is_complete = builder.add_all_initial(system, &mut worker, &should_stop)?
+            && builder.explore(&mut worker, &should_stop)?;
+        Ok(is_complete.then(|| builder.finish()))
     }
 
     /// Returns the number of states.
     #[must_use]
     pub fn len(&self) -> u32 {
-        (self.rows.len() / self.width) as u32
+        self.spans.len() as u32
     }
 
     /// Returns `true` if the graph has no states.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty()
+        self.spans.is_empty()
     }
 
     /// Returns the number of initial states. They have the lowest indices.
@@ -146,21 +101,25 @@ impl Graph {
 
     /// Returns the state vector of the state with index `state`.
     #[must_use]
+    #[inline]
     pub fn row(&self, state: u32) -> &StateVector {
         &self.rows[state as usize * self.width..][..self.width]
     }
 
     /// Returns the outgoing edges of the state with index `state`.
     #[must_use]
+    #[inline]
     pub fn steps(&self, state: u32) -> &[Edge] {
-        &self.edges[self.offsets[state as usize]..self.offsets[state as usize + 1]]
+        let Range { start, end } = self.edge_range(state);
+        self.edges.get(start as usize..end as usize).unwrap_or_default()
     }
 
     /// Returns the fairness conditions for which `edge` counts as a step of the fair action. Each is given by its index
     /// in [`System::fairness`].
     #[must_use]
+    #[inline]
     pub fn fair(&self, edge: Edge) -> &[u16] {
-        &self.sets[edge.set as usize]
+        &self.labels[edge.label as usize].fair
     }
 
     /// Returns an action that produces `edge` from the state with index `from`. Edges do not store their actions, so
@@ -170,24 +129,55 @@ impl Graph {
     ///
     /// Returns `Err` if computing the successors fails or does not produce the edge.
     pub fn action(&self, worker: &mut impl Worker, from: u32, edge: Edge) -> Result<Action, Failure> {
-        let (row, to, mut all) = (self.row(from), self.row(edge.to), Vec::new());
-        worker.steps(row, &mut |action, next| {
-            if next == to {
-                all.push(action);
-            }
-        })?;
-        let mut set = Vec::new();
-        let has_same_fairness = |action: &Action| {
-            set.clear();
-            worker.fair(row, *action, &mut set);
-            set == self.fair(edge)
-        };
+        let (row, mut all, mut buffer, mut fair) = (self.row(from), Vec::new(), Vec::new(), Vec::new());
+        worker.steps(row, &mut |action, next| all.push((action, next.to_vec())))?;
+        let successor = self.successor(edge, &mut buffer);
+        let key = worker.key(successor);
+        all.retain(|(action, next)| {
+            fair.clear();
+            worker.fair(row, *action, &mut fair);
+            fair == self.fair(edge) && worker.key(next).is_same_state(key)
+        });
         let unknown = || {
-            Failure::Evaluation(
-                Arc::from("a step"),
-                mpcal_values::EvalError("the system no longer produces this edge of the state graph".to_owned()),
-            )
+            let why = EvalError("the system no longer produces this edge of the state graph".to_owned());
+            Failure::Evaluation(Arc::from("a step"), why)
         };
-        all.into_iter().find(has_same_fairness).ok_or_else(unknown)
+        all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action).ok_or_else(unknown)
+    }
+
+    /// Returns `true` if the successors of `state` are known, and no constraint excludes it.
+    #[inline]
+    pub(crate) fn is_expanded(&self, state: u32) -> bool {
+        self.spans[state as usize] != UNEXPANDED
+    }
+
+    /// Returns the indices of the outgoing edges of `state`.
+    #[inline]
+    pub(crate) fn edge_range(&self, state: u32) -> Range<u32> {
+        let [start, end] = self.spans[state as usize];
+        start..end
+    }
+
+    #[inline]
+    pub(crate) fn edge(&self, index: u32) -> Edge {
+        self.edges[index as usize]
+    }
+
+    /// Returns the state that the transition `edge` really produces, which may differ from the representative of its
+    /// target. `buffer` is scratch space.
+    #[inline]
+    pub(crate) fn successor<'a>(&'a self, edge: Edge, buffer: &'a mut Vec<u32>) -> &'a StateVector {
+        let patch = &self.labels[edge.label as usize].patch;
+        if patch.is_empty() {
+            return self.row(edge.to);
+        }
+        self.row(edge.to).clone_into(buffer);
+        patch.iter().for_each(|[at, value]| buffer[*at as usize] = *value);
+        buffer
+    }
+
+    /// Returns the fairness conditions whose action has an edge.
+    pub(crate) fn fair_actions(&self) -> BTreeSet<u16> {
+        self.labels.iter().flat_map(|label| &label.fair).copied().collect()
     }
 }

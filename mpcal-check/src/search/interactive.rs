@@ -1,5 +1,7 @@
 //! Interactive exploration, in which the user chooses each step of a behaviour.
 
+use std::ops::ControlFlow;
+
 use mpcal_values::EvalError;
 
 use crate::model::report::State;
@@ -52,6 +54,9 @@ pub struct InteractiveStepper<W> {
     status: Result<StateStatus, Failure>,
 }
 
+/// The maximum number of initial states that a stepper offers.
+const MAX_INITIAL_CHOICES: usize = 100_000;
+
 /// A state and the action that led to it, which is `None` for an initial state.
 type PathEntry = (Option<Action>, Vec<u32>);
 
@@ -61,21 +66,28 @@ pub enum End {
     /// The behaviour ends without a deadlock. Either every process has terminated, or the specification explicitly
     /// allows a step that changes nothing in this state.
     Done,
-    /// No process can take a step, and some process has not terminated.
+    /// No step is possible, although the system has not terminated.
     Deadlock,
     /// A constraint of the configuration excludes the state.
     Excluded,
 }
 
 impl<W: Worker> InteractiveStepper<W> {
-    /// Creates a stepper with an empty behaviour. Its first choices are the initial states.
+    /// Creates a stepper with an empty behaviour. Its first choices are the initial states, or the first 100,000
+    /// of them if there are more.
     ///
     /// # Errors
     ///
     /// Returns `Err` if an initial value cannot be evaluated.
     pub fn new<S: System<Worker = W>>(system: &S) -> Result<Self, EvalError> {
-        let (worker, initial) = (system.worker()?, system.initial()?);
-        let choices = initial.chunks(system.width().max(1)).map(|state| (None, state.to_vec())).collect();
+        let (worker, mut choices) = (system.worker()?, Vec::new());
+        system.each_initial(&mut |state| {
+            choices.push((None, state.to_vec()));
+            if choices.len() == MAX_INITIAL_CHOICES {
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(())
+        })?;
         Ok(Self { worker, states: Vec::new(), choices, status: Ok(StateStatus::Goes) })
     }
 

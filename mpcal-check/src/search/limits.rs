@@ -1,8 +1,13 @@
 //! Search limits and progress reporting.
 
 use std::cell::Cell;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
+
+use crate::model::system::System;
+use crate::search::memory::MemoryWatch;
+use crate::store::frontier::BLOCK;
 
 /// The conditions under which a search stops early.
 #[derive(Clone, Copy, Debug)]
@@ -28,26 +33,77 @@ impl Limits {
     /// Starts the clock for the time limit.
     pub(crate) fn deadline(&self) -> Deadline {
         let end = self.time.and_then(|time| Instant::now().checked_add(time));
-        Deadline { start: Instant::now(), end, interrupt: self.interrupt }
+        Deadline { start: Instant::now(), end, interrupt: self.interrupt, memory: None, reason: OnceLock::new() }
     }
 }
 
-/// The start time of a search, its time limit and its interrupt flag.
+/// The start time of a search, and the conditions other than its size that end it early.
 #[derive(Debug)]
 pub(crate) struct Deadline {
     start: Instant,
     end: Option<Instant>,
     interrupt: Option<&'static AtomicBool>,
+    pub(crate) memory: Option<MemoryWatch>,
+    /// The message for the user, once memory has run short or the system has abandoned an evaluation.
+    pub(crate) reason: OnceLock<String>,
 }
 
 impl Deadline {
+    /// Returns `true` if the time is up, the search was interrupted, or memory is running out.
     pub(crate) fn is_over(&self) -> bool {
-        self.end.is_some_and(|end| Instant::now() >= end)
+        if let Some(shortage) = self.memory.as_ref().and_then(|memory| memory.shortage(self.elapsed())) {
+            self.reason.get_or_init(|| shortage);
+        }
+        self.reason.get().is_some()
+            || self.end.is_some_and(|end| Instant::now() >= end)
             || self.interrupt.is_some_and(|interrupt| interrupt.load(Ordering::Relaxed))
+    }
+
+    /// Returns `true` if `system` has abandoned an evaluation, so that its latest results must be discarded.
+    pub(crate) fn is_abandoned(&self, system: &impl System) -> bool {
+        system.stop_reason().map(|reason| self.reason.get_or_init(|| reason)).is_some()
+    }
+
+    /// Returns `true` if a search of `system` must stop.
+    pub(crate) fn stops(&self, system: &impl System) -> bool {
+        self.is_abandoned(system) || self.is_over()
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
         self.start.elapsed()
+    }
+}
+
+/// The time that the expansion of one batch of states should take, so that limits are checked often enough.
+pub(crate) const BATCH_TIME: Duration = Duration::from_millis(50);
+
+/// The number of states to expand at once. It is a whole block, unless the states are slow to expand.
+pub(crate) struct Pace(AtomicUsize);
+
+/// The size and the start time of a batch of states.
+pub(crate) struct BatchTimer {
+    pub(crate) len: usize,
+    start: Instant,
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self(AtomicUsize::new(1))
+    }
+}
+
+impl Pace {
+    pub(crate) fn start(&self) -> BatchTimer {
+        BatchTimer { len: self.0.load(Ordering::Relaxed), start: Instant::now() }
+    }
+
+    /// Adapts the pace to a batch that had `count` states.
+    pub(crate) fn finish(&self, timer: BatchTimer, count: usize) {
+        let fitting = BATCH_TIME.as_secs_f64() * count as f64 / timer.start.elapsed().as_secs_f64();
+        let len = (fitting as usize).clamp(1, BLOCK.min(timer.len.max(2 * count)));
+        if len != timer.len {
+            self.0.store(len, Ordering::Relaxed);
+        }
     }
 }
 
@@ -64,7 +120,7 @@ pub(crate) struct ProgressReporter<'t> {
 
 impl<'t> ProgressReporter<'t> {
     pub(crate) fn new(on_progress: &'t dyn Fn(Progress), deadline: &Deadline) -> Self {
-        Self { on_progress, start: deadline.start, last_report: Cell::default(), calls: Cell::default() }
+        Self { on_progress, start: deadline.start, last_report: Cell::new(deadline.elapsed()), calls: Cell::default() }
     }
 
     /// Reports progress if a report is due. `progress` builds the report from the elapsed time.
@@ -90,8 +146,8 @@ pub enum Phase {
     /// The search is taking random walks. [`Progress::left`] counts the remaining walks, and distinct states are not
     /// counted.
     Walks,
-    /// The search has found all states and is building the state graph for liveness checking. [`Progress::left`] counts
-    /// the states that are not yet in the graph.
+    /// The search is checking liveness properties on the states that it has found, either periodically or at its end.
+    /// [`Progress::left`] counts the states that are not yet in the state graph.
     Behaviours,
 }
 

@@ -1,26 +1,39 @@
 //! Liveness checking: searches the state graph for a fair behaviour that violates a temporal property.
 //!
-//! A counterexample is a lasso: a path from an initial state, followed by a fair cycle that repeats forever. Stuttering
-//! in one state also counts as a cycle.
+//! A counterexample is a lasso: a path from an initial state, followed by a cycle that repeats forever. Every state has
+//! a stuttering step, which also counts as a cycle.
 //!
-//! A cycle is fair if it satisfies every [`Fairness`](crate::Fairness) condition. It satisfies a condition if it takes
-//! a step of the condition's action. Otherwise the action must be disabled in some state of the cycle (weak fairness)
-//! or in all of its states (strong fairness). An action is enabled if it has an edge anywhere in the graph, even one
-//! that leaves the cycle. Only steps that change the state count, as in `<<A>>_vars`.
+//! A behaviour is fair if it satisfies the system's [temporal assumptions](System::temporal_assumptions) and every
+//! [`Fairness`] condition. A cycle satisfies such a condition if it takes a step of the condition's action. Otherwise
+//! the action must be disabled in some state of the cycle (weak fairness) or in all of its states (strong fairness). An
+//! action is enabled if it has an edge anywhere in the graph, even one that leaves the cycle. Only steps that change
+//! the state count, as in `<<A>>_vars`.
+//!
+//! The checker first finds the fair cycles, once for all properties. For each conjunct of a property, it then looks
+//! among them for cycles on which a violation could end. Only if there are some does it search for a path to one.
 
 mod components;
 mod cycle;
-mod tableau;
+mod evaluator;
+mod formulas;
+pub(crate) mod monitor;
+mod product;
+mod tarjan;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
-use self::components::FairComponents;
-use self::tableau::{Tableau, MAX_OPERATORS};
+use self::components::CycleFinder;
+use self::evaluator::{Evaluator, Halt, Step, Valuation};
+use self::formulas::Quantifier::{All, Any};
+use self::formulas::{FormulaId, Formulas};
+use self::product::Behaviour;
 pub use crate::model::formula::Formula;
-use crate::model::system::{Action, Failure, System};
-use crate::search::graph::Graph;
+use crate::model::system::{Action, Failure, Fairness, System, Worker};
+use crate::search::graph::{initial_failure, Graph};
 
 /// A named temporal property that every fair behaviour must satisfy.
 ///
@@ -34,17 +47,20 @@ pub struct Property {
 }
 
 impl Property {
-    /// Returns `Err` if the property has more temporal operators than the liveness checker supports. The limit exists
-    /// because each operator can double the checking time.
+    /// Returns `Err` if the property is too complex for the liveness checker, whatever the system.
+    #[cfg(feature = "interpret")]
     pub(crate) fn check_size(&self) -> Result<(), EvalError> {
-        let (name, count) = (&self.name, self.formula.operator_count());
-        if count <= MAX_OPERATORS {
-            return Ok(());
-        }
-        Err(EvalError(format!(
-            "a conjunct of {name} has {count} temporal operators; at most {MAX_OPERATORS} are supported"
-        )))
+        let mut formulas = Formulas::new();
+        let negation = formulas.add(&self.formula, false, &|_| false);
+        formulas.necessary(negation).map(|_| ()).map_err(|_| too_complex(&self.name))
     }
+}
+
+fn too_complex(name: &str) -> EvalError {
+    EvalError(format!(
+        "{name} is too complex for liveness checking: its temporal operators combine into too many cases; split it \
+         into simpler formulas, or use smaller constants"
+    ))
 }
 
 /// A counterexample to a liveness property: a finite path that ends in a cycle or in stuttering.
@@ -62,51 +78,121 @@ pub struct Lasso {
     pub back_to: Option<usize>,
 }
 
-/// The condition under which a cycle in the state graph violates a temporal property (a generalized Büchi condition).
-/// The cycle must stay inside `region`. It must also visit at least one state from each of several sets of states, the
-/// acceptance sets.
-struct AcceptanceCondition {
-    /// For each state of the graph, `true` if a cycle that violates the property may pass through that state.
-    region: Vec<bool>,
-    /// For each state, the acceptance sets to which it belongs, with one bit per set. An acceptance set is a set of
-    /// states, one of which a violating cycle has to visit.
-    visits: Vec<u16>,
-    /// The sets of states that a violating cycle must each visit at least once. The bits have the same meaning as in
-    /// `visits`.
-    needed: u16,
-}
-
 /// Returns a counterexample to the first of `properties` that some fair behaviour violates, or `None` if they all hold.
 ///
 /// # Errors
 ///
-/// Returns `Err` if a predicate cannot be evaluated in a state, or if a formula has more than twelve temporal
-/// operators.
+/// Returns `Err` if a predicate cannot be evaluated, or if the temporal operators of a formula combine into too many
+/// cases.
 pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -> Result<Option<Lasso>, Failure> {
     if properties.is_empty() {
         return Ok(None);
     }
-    let initial_failure = |error| Failure::Evaluation("the initial state".into(), error);
-    let (mut worker, fairness) = (system.worker().map_err(initial_failure)?, system.fairness());
-    for property in properties {
-        property.check_size().map_err(|why| Failure::Evaluation(property.name.clone(), why))?;
-        let tableau = Tableau::new(&property.formula, graph, &mut worker)?;
-        let mut ends =
-            tableau.violations().map(|(phase, end)| (phase, FairComponents::fair(graph, &fairness, &end), end));
-        let Some((phase, components, violation)) = ends.find(|(_, components, _)| !components.is_empty()) else {
-            continue;
-        };
-        let (first, mut path) = tableau.path(phase, |state| components.of(state).is_some());
-        let reached = path.last().map_or(first, |edge| edge.to);
-        let (from, cycle) = (path.len(), components.cycle(reached, &violation));
-        path.extend(&cycle);
-        let (mut at, mut steps) = (first, Vec::new());
-        for edge in path {
-            steps.push((graph.action(&mut worker, at, edge)?, graph.row(edge.to).to_vec()));
-            at = edge.to;
+    let mut worker = system.worker().map_err(initial_failure)?;
+    let checker = LivenessChecker::new(system, properties);
+    checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?.check(graph, &mut worker, &|| false)
+}
+
+/// The liveness properties of a system, prepared for checking. It can check a graph repeatedly while the graph grows.
+struct LivenessChecker {
+    formulas: Formulas,
+    valuation: Valuation,
+    fairness: Vec<Fairness>,
+    /// The acceptance condition for those temporal assumptions on which the prefix of a behaviour has no effect.
+    assumed: FormulaId,
+    /// For each conjunct of each property, the property's name and the formula that a counterexample satisfies. That
+    /// formula includes the other temporal assumptions.
+    violations: Vec<(Arc<str>, FormulaId)>,
+}
+
+impl LivenessChecker {
+    /// Returns `Err` if a property or an assumption is too complex.
+    fn new(system: &impl System, properties: &[Property]) -> Result<Self, EvalError> {
+        let (mut formulas, is_step) = (Formulas::new(), |predicate| system.is_step_predicate(predicate));
+        let assumptions = formulas.add(&Formula::All(system.temporal_assumptions()), true, &is_step);
+        formulas.necessary(assumptions).map_err(|_| too_complex("the specification"))?;
+        let (on_cycle, on_prefix): (Vec<_>, Vec<_>) =
+            formulas.operands(All, assumptions).into_iter().partition(|part| formulas.ignores_prefix(*part));
+        let [on_cycle, on_prefix] = [on_cycle, on_prefix].map(|parts| formulas.junction(All, &parts));
+        let assumed = formulas.on_cycle(on_cycle).map_err(|_| too_complex("the specification"))?;
+        let mut violations = Vec::new();
+        for Property { name, formula } in properties {
+            let negation = formulas.add(formula, false, &is_step);
+            for case in formulas.operands(Any, negation) {
+                formulas.necessary(case).map_err(|_| too_complex(name))?;
+                violations.push((name.clone(), formulas.junction(All, &[case, on_prefix])));
+            }
         }
-        let back_to = (!cycle.is_empty()).then_some(from);
-        return Ok(Some(Lasso { property: property.name.clone(), first: graph.row(first).to_vec(), steps, back_to }));
+        Ok(Self { formulas, valuation: Valuation::default(), fairness: system.fairness(), assumed, violations })
     }
-    Ok(None)
+
+    /// Returns `true` if a property or an assumption has a step predicate.
+    fn has_step_predicates(&self) -> bool {
+        self.formulas.has_step_predicates()
+    }
+
+    /// Returns a counterexample that passes only through expanded states of `graph`. Returns `Ok(None)` if there is
+    /// none, or as soon as `should_stop` returns `true`.
+    fn check(
+        &mut self,
+        graph: &Graph,
+        worker: &mut impl Worker,
+        should_stop: &dyn Fn() -> bool,
+    ) -> Result<Option<Lasso>, Failure> {
+        let mut at = 0;
+        let found = self.search(graph, worker, should_stop, &mut at);
+        let name = || self.violations[at].0.clone();
+        match found {
+            Ok(Some(behaviour)) => lasso(name(), &behaviour, graph, worker).map(Some),
+            Ok(None) | Err(Halt::Stopped) => Ok(None),
+            Err(Halt::Failed(failure)) => Err(failure),
+            Err(Halt::TooComplex) => Err(Failure::Evaluation(name(), too_complex("the formula"))),
+        }
+    }
+
+    /// Searches for a fair behaviour that satisfies one of `violations`, and leaves the index of that one in `at`.
+    fn search(
+        &mut self,
+        graph: &Graph,
+        worker: &mut impl Worker,
+        should_stop: &dyn Fn() -> bool,
+        at: &mut usize,
+    ) -> Result<Option<Behaviour>, Halt> {
+        if self.violations.is_empty() {
+            return Ok(None);
+        }
+        // A condition whose action has no edge is satisfied by every cycle.
+        let mut fairness = vec![self.assumed];
+        for n in graph.fair_actions() {
+            fairness.extend(self.fairness.get(usize::from(n)).map(|own| self.formulas.fairness(n, own.is_strong)));
+        }
+        let fairness = self.formulas.junction(All, &fairness);
+        let evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
+        let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness)?;
+        for (index, (_, formula)) in self.violations.iter().enumerate() {
+            *at = index;
+            if let Some(behaviour) = product::satisfying(&mut cycles, *formula)? {
+                return Ok(Some(behaviour));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Converts `behaviour` to states and actions, without its stuttering steps.
+fn lasso(property: Arc<str>, behaviour: &Behaviour, graph: &Graph, worker: &mut impl Worker) -> Result<Lasso, Failure> {
+    let first = graph.row(behaviour.prefix.first().unwrap_or(&behaviour.cycle[0]).from).to_vec();
+    let edges = |steps: &[Step]| steps.iter().filter_map(|step| Some((step.from, step.edge(graph)?))).collect();
+    let (mut prefix, mut cycle): (Vec<_>, Vec<_>) = (edges(&behaviour.prefix), edges(&behaviour.cycle));
+    // If the prefix ends like the cycle, the same behaviour can enter the cycle earlier.
+    while !prefix.is_empty() && prefix.last() == cycle.last() {
+        prefix.pop();
+        cycle.rotate_right(1);
+    }
+    let back_to = (!cycle.is_empty()).then_some(prefix.len());
+    let mut steps = Vec::new();
+    for (from, edge) in prefix.into_iter().chain(cycle) {
+        steps.push((graph.action(worker, from, edge)?, graph.row(edge.to).to_vec()));
+    }
+    Ok(Lasso { property, first, steps, back_to })
 }

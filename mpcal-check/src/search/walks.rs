@@ -1,11 +1,16 @@
 //! Random walks, like TLC's simulation mode, for state spaces that are too large to explore exhaustively.
 
+use std::ops::ControlFlow;
+
 use fastrand::Rng;
 use mpcal_values::EvalError;
 
 use crate::model::system::{Action, StateStatus, System, Worker};
 use crate::search::breadth_first::{merge_coverage, Counterexample, SearchResult};
-use crate::search::limits::{Limits, Phase, Progress, ProgressReporter};
+use crate::search::limits::{Deadline, Limits, Phase, Progress, ProgressReporter};
+
+/// The number of ids in the initial states from which walks start. A system with more contributes a uniform sample.
+const MAX_SAMPLE_IDS: usize = 1 << 24;
 
 /// The options of a search by random walks. Equal options produce the same walks.
 #[derive(Clone, Copy, Debug)]
@@ -37,27 +42,71 @@ pub fn random_walks<S: System>(
     limits: Limits,
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
-    let (mut worker, initial, width) = (system.worker()?, system.initial()?, system.width());
-    let (mut generated, mut depth, mut failure) = (0, 0, None);
-    let deadline = limits.deadline();
-    let reporter = ProgressReporter::new(on_progress, &deadline);
-    for walk in 0..walks.count {
+    random_walks_until(system, walks, limits, &limits.deadline(), on_progress)
+}
+
+/// Implements [`random_walks`] with a clock that is already running.
+pub(crate) fn random_walks_until<S: System>(
+    system: &S,
+    walks: Walks,
+    limits: Limits,
+    deadline: &Deadline,
+    on_progress: &dyn Fn(Progress),
+) -> Result<SearchResult, EvalError> {
+    let (mut worker, width, mut initial) = (system.worker()?, system.width().max(1), Vec::new());
+    let mut failure = match sample_initial(system, &mut worker, walks.seed, deadline, &mut initial) {
+        _ if deadline.is_abandoned(system) => None,
+        sampled => sampled?,
+    };
+    let (mut generated, mut depth) = (u64::from(failure.is_some()), u64::from(failure.is_some()));
+    let reporter = ProgressReporter::new(on_progress, deadline);
+    let count = if initial.is_empty() || failure.is_some() { 0 } else { walks.count };
+    for walk in 0..count {
         let left = walks.count - walk;
         reporter.tick(|elapsed| Progress { phase: Phase::Walks, generated, distinct: 0, depth, left, elapsed });
         // Each walk has its own seed, so it can be repeated without the walks before it.
         let mut rng = Rng::with_seed(walks.seed.wrapping_add(walk));
-        let first = initial.chunks(width).nth(rng.usize(..initial.len() / width.max(1))).unwrap_or_default();
-        let (found, seen) = take_walk(&mut worker, first, walks.depth, limits, &mut rng);
+        let first = &initial[rng.usize(..initial.len() / width) * width..][..width];
+        let (found, seen) = take_walk(&mut worker, first, walks.depth, limits, deadline, &mut rng);
         generated += seen;
         depth = depth.max(seen);
-        failure = found;
-        if failure.is_some() || deadline.is_over() {
+        failure = found.filter(|_| !deadline.is_abandoned(system));
+        if failure.is_some() || deadline.stops(system) {
             break;
         }
     }
-    let incomplete = failure.is_none() && deadline.is_over();
+    let incomplete = failure.is_none() && deadline.stops(system);
     let taken = merge_coverage(std::iter::once(worker.taken()));
     Ok(SearchResult { generated, distinct: 0, depth, failure, incomplete, taken, unkept: None })
+}
+
+/// Fills `sample` with the initial states, or with a uniform sample of them if there are very many. Returns the first
+/// invalid initial state, if the system checks states on discovery.
+fn sample_initial<S: System>(
+    system: &S,
+    worker: &mut S::Worker,
+    seed: u64,
+    deadline: &Deadline,
+    sample: &mut Vec<u32>,
+) -> Result<Option<Counterexample>, EvalError> {
+    let (mut rng, mut count, mut invalid) = (Rng::with_seed(!seed), 0_usize, None);
+    system.each_initial(&mut |state| {
+        count += 1;
+        if sample.len() < MAX_SAMPLE_IDS {
+            sample.extend_from_slice(state);
+        } else if let Some(replaced) = sample.chunks_exact_mut(state.len()).nth(rng.usize(..count)) {
+            replaced.copy_from_slice(state);
+        }
+        if system.checks_states_on_discovery() {
+            let failure = worker.check_state(state).err();
+            invalid = failure.is_some().then(|| Counterexample { failure, first: state.to_vec(), steps: Vec::new() });
+        }
+        if invalid.is_some() || (count.is_multiple_of(64) && deadline.stops(system)) {
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    })?;
+    Ok(invalid)
 }
 
 /// Takes one random walk from `first`. Returns the violation that it found, if any, and the number of states that it
@@ -67,6 +116,7 @@ fn take_walk(
     first: &[u32],
     depth: u64,
     limits: Limits,
+    deadline: &Deadline,
     rng: &mut Rng,
 ) -> (Option<Counterexample>, u64) {
     let (mut at, mut steps, mut seen) = (first.to_vec(), Vec::<(Action, Vec<u32>)>::new(), 1);
@@ -87,7 +137,9 @@ fn take_walk(
             steps.extend(failure.as_ref().and_then(|failure| failure.step(worker, &at)));
             return (Some(Counterexample { failure, first: first.to_vec(), steps }), seen);
         }
-        let Some(step) = next.filter(|_| seen <= depth) else { return (None, seen) };
+        let Some(step) = next.filter(|_| seen <= depth && !(seen.is_multiple_of(8) && deadline.is_over())) else {
+            return (None, seen);
+        };
         at.clone_from(&step.1);
         steps.push(step);
         seen += 1;

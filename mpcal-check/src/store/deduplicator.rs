@@ -5,7 +5,7 @@
 
 use std::io;
 
-use crate::model::expansion::ExpansionView;
+use crate::model::expansion::{CompactTransition, ExpansionView};
 use crate::model::system::{select, StateVector};
 use crate::store::frontier::Frontier;
 use crate::store::visited::{InsertScratch, VisitedEntry, VisitedSet};
@@ -33,7 +33,8 @@ pub(crate) struct Deduplicator {
 }
 
 impl Deduplicator {
-    /// Adds the successors in `expanded` to `visited`, and pushes those that are new to the frontier `next`.
+    /// Adds the successors of `states` to `visited`, and pushes those that are new to the frontier `next`. `expanded`
+    /// holds the expansion of `states`, and possibly of further states, which are ignored.
     pub(crate) fn enqueue_new(
         &mut self,
         states: &[&StateVector],
@@ -42,7 +43,8 @@ impl Deduplicator {
         next: &mut Frontier,
     ) -> io::Result<()> {
         let (steps, deltas) = (expanded.expansion.steps.as_slice(), expanded.deltas);
-        self.prefilter(expanded);
+        let steps = &steps[..steps.partition_point(|step| (step.from as usize) < states.len())];
+        self.prefilter(steps, expanded);
         visited.add(&self.successors, &mut self.candidates, &mut self.scratch);
         let new = self.candidates.iter().map(|at| {
             let step = steps[*at as usize];
@@ -57,9 +59,9 @@ impl Deduplicator {
     /// back to its own state, or to a state in the `recent` cache. The indices of the other transitions are stored in
     /// `candidates`.
     #[inline(never)]
-    fn prefilter(&mut self, ExpansionView { expansion, deltas }: ExpansionView<'_>) {
+    fn prefilter(&mut self, steps: &[CompactTransition], ExpansionView { expansion, deltas }: ExpansionView<'_>) {
         self.recent.resize(RECENT, VisitedEntry::default());
-        let (steps, keys, recent) = (expansion.steps.as_slice(), &expansion.keys[..], &mut self.recent[..RECENT]);
+        let (keys, recent) = (&expansion.keys[..], &mut self.recent[..RECENT]);
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.successors.resize(steps.len(), VisitedEntry::default());
         self.may_be_new.resize(steps.len(), false);

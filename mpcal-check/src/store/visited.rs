@@ -203,6 +203,16 @@ impl VisitedSet {
         self.len.load(Ordering::Relaxed)
     }
 
+    /// Returns the memory that the set uses, in bytes.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.used_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Changes the memory budget.
+    pub(crate) fn set_max_bytes(&mut self, max_bytes: u64) {
+        self.max_bytes = max_bytes.max(MIN_BYTES);
+    }
+
     /// Returns `true` if more than 7/8 of the memory budget is in use. The set would soon be full, so it is time to
     /// [spill](Self::spill) it to disk. Call `resolve_pending` first, because that frees some memory.
     pub(crate) fn is_nearly_full(&self) -> bool {

@@ -1,193 +1,334 @@
-//! Finds the strongly connected components (SCCs) of the state graph that contain a fair, accepting cycle.
+//! Finds the states that lie on a fair cycle which meets an acceptance condition.
 //!
-//! Tarjan's algorithm finds the SCCs, and the Emerson-Lei refinement handles strong fairness.
+//! A tour of a whole strongly connected component (SCC) is the best cycle for each `<>C` in an acceptance condition. If
+//! the tour fails only because of some `[]C`, the steps that violate `C` are removed, and the rest is split into SCCs
+//! again. Fairness conditions, weak or strong, never need a case distinction, so their cost is linear in their number.
+//!
+//! Sources: Emerson and Lei, *Modalities for model checking*; Baier et al., *Generic emptiness check for fun and
+//! profit*.
 
-use super::AcceptanceCondition;
-use crate::model::system::Fairness;
-use crate::search::graph::Graph;
+use foldhash::HashMap;
 
-/// A sentinel that means "none" in the per-state arrays of this module. For example, it is the component id of a state
-/// that is in no fair strongly connected component. It also marks the states that the search for components must
-/// ignore.
-const NONE: u32 = u32::MAX;
+use super::evaluator::{Evaluator, Halt, Step, TruthTable};
+use super::formulas::Quantifier::{All, Any};
+use super::formulas::{FormulaId, Formulas, Node, TRUE};
+use super::tarjan::{Partition, Tarjan};
+use crate::model::system::Worker;
 
-/// The parts of the state graph in which a liveness counterexample can loop. Each is a strongly connected component
-/// with a cycle that satisfies all fairness conditions and violates the property.
-pub(super) struct FairComponents<'g> {
-    pub(super) graph: &'g Graph,
-    pub(super) fairness: &'g [Fairness],
-    /// For each state, the id of the strongly connected component that contains it. The id is [`NONE`] unless the state
-    /// is in a component where a cycle can satisfy all fairness conditions.
-    of: Vec<u32>,
+/// A part of the state graph, and the conjuncts of the acceptance condition that a cycle in it must meet.
+#[derive(Clone)]
+pub(super) struct Subgraph {
+    /// The states, in increasing order.
+    pub(super) states: Vec<u32>,
+    /// The conditions that a step must satisfy to belong to the subgraph.
+    pub(super) filters: Vec<FormulaId>,
+    pub(super) clauses: Vec<FormulaId>,
 }
 
-/// The facts that decide if a strongly connected component of the state graph contains a fair cycle. Each vector has
-/// one element per fairness condition.
-struct FairnessSummary {
-    /// For each fairness condition, `true` if the fair action can be taken without leaving the strongly connected
-    /// component.
-    taken: Vec<bool>,
-    /// For each fairness condition, `true` if the fair action is enabled in at least one state of the strongly
-    /// connected component.
-    enabled: Vec<bool>,
-    /// For each fairness condition, the number of states of the strongly connected component that enable the fair
-    /// action.
-    count: Vec<usize>,
+/// The places in which a fair, accepting cycle exists.
+#[derive(Default)]
+pub(super) struct Accepting {
+    /// States in which stuttering is such a cycle. A state of one of the `components` may be missing.
+    stuttering: Vec<u32>,
+    /// Strongly connected subgraphs of which a complete tour is such a cycle. They may overlap.
+    pub(super) components: Vec<Subgraph>,
 }
 
-impl<'g> FairComponents<'g> {
-    /// Finds the strongly connected components (SCCs) of `graph` that contain a counterexample cycle. Such a cycle
-    /// satisfies all `fairness` conditions and the condition `violation`.
-    ///
-    /// This is the algorithm of Emerson and Lei. If an SCC enables a strongly fair action but never takes it, a fair
-    /// cycle must avoid the states that enable the action. Those states are removed, and the rest is split into SCCs
-    /// again.
-    pub(super) fn fair(graph: &'g Graph, fairness: &'g [Fairness], violation: &AcceptanceCondition) -> Self {
-        let mut own = Self { graph, fairness, of: vec![NONE; graph.len() as usize] };
-        // States with the same group id form the subgraph that one run of Tarjan's algorithm decomposes.
-        let mut group: Vec<u32> = violation.region.iter().map(|inside| if *inside { 0 } else { NONE }).collect();
-        let all: Vec<u32> = (0..graph.len()).filter(|state| violation.region[*state as usize]).collect();
-        let (mut todo, mut groups, mut count) = (vec![all], 1, 0);
-        let mut search = TarjanState::new(graph.len() as usize);
-        while let Some(states) = todo.pop() {
-            for component in search.components(graph, &group, &states) {
-                groups += 1;
-                component.iter().for_each(|state| group[*state as usize] = groups);
-                if component.iter().fold(violation.needed, |left, state| left & !violation.visits[*state as usize]) != 0
+/// The result of testing an acceptance condition on a strongly connected subgraph.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// A tour of the whole subgraph meets the condition.
+    Met,
+    /// No cycle in the subgraph meets the condition.
+    Impossible,
+    /// The tour does not meet the condition, and a smaller cycle does so exactly if it meets this simpler one.
+    Open(FormulaId),
+}
+
+/// The index in [`CycleFinder::region_of`] of a state that is in no region.
+const NO_REGION: u32 = u32::MAX;
+
+/// The search for fair cycles in one state graph.
+pub(super) struct CycleFinder<'a, W> {
+    pub(super) formulas: &'a mut Formulas,
+    pub(super) evaluator: Evaluator<'a, W>,
+    /// The conjuncts of the acceptance condition that makes a cycle fair. A conjunct that rules out a state moves to the
+    /// front, because it is likely to rule out the next state too.
+    fairness: Vec<FormulaId>,
+    /// The conjunct that most recently ruled out a component.
+    last_refutation: FormulaId,
+    /// For each SCC of the graph that has fair cycles of edges, the states on those cycles.
+    regions: Vec<Vec<u32>>,
+    region_of: Vec<u32>,
+    /// The states outside all regions in which stuttering is fair.
+    stuttering: Vec<u32>,
+    /// For each acceptance condition, the states of the regions that lie on a fair cycle which meets it.
+    on_cycle: HashMap<FormulaId, TruthTable>,
+    has_cycle: HashMap<FormulaId, bool>,
+    /// For each state, `true` if it is in the component that is being tested.
+    is_inside: Vec<bool>,
+    tarjan: Tarjan,
+}
+
+impl<'a, W: Worker> CycleFinder<'a, W> {
+    /// Finds the cycles among the expanded states of the graph that meet the acceptance condition `fairness`. All later
+    /// searches look only at those.
+    pub(super) fn new(
+        formulas: &'a mut Formulas,
+        evaluator: Evaluator<'a, W>,
+        fairness: FormulaId,
+    ) -> Result<Self, Halt> {
+        let graph = evaluator.graph;
+        let mut own = Self {
+            fairness: formulas.operands(All, fairness),
+            formulas,
+            evaluator,
+            last_refutation: TRUE,
+            regions: Vec::new(),
+            region_of: vec![NO_REGION; graph.len() as usize],
+            stuttering: Vec::new(),
+            on_cycle: HashMap::default(),
+            has_cycle: HashMap::default(),
+            is_inside: vec![false; graph.len() as usize],
+            tarjan: Tarjan::new(graph.len()),
+        };
+        let states: Vec<_> = (0..graph.len()).filter(|state| graph.is_expanded(*state)).collect();
+        let Partition { acyclic, cyclic } = own.tarjan.partition(&mut own.evaluator, own.formulas, &states, &[])?;
+        for state in acyclic {
+            if own.may_stutter(state)? {
+                own.stuttering.push(state);
+            }
+        }
+        for states in cyclic {
+            let (mut accepting, mut todo) = (Accepting::default(), Vec::new());
+            let component = Subgraph { states, filters: Vec::new(), clauses: own.fairness.clone() };
+            own.test_component(component, &mut accepting, &mut todo)?;
+            own.refine(todo, TRUE, &mut accepting)?;
+            let mut region: Vec<_> = accepting.components.into_iter().flat_map(|component| component.states).collect();
+            region.sort_unstable();
+            region.dedup();
+            region.iter().for_each(|state| own.region_of[*state as usize] = own.regions.len() as u32);
+            own.stuttering
+                .extend(accepting.stuttering.iter().filter(|state| own.region_of[**state as usize] == NO_REGION));
+            own.regions.extend(Some(region).filter(|region| !region.is_empty()));
+        }
+        Ok(own)
+    }
+
+    /// Returns `true` if stuttering forever in `state` is fair.
+    fn may_stutter(&mut self, state: u32) -> Result<bool, Halt> {
+        if let Some(known) = self.evaluator.valuation.may_stutter.get(state) {
+            return Ok(known);
+        }
+        let mut is_fair = true;
+        for at in 0..self.fairness.len() {
+            if !self.evaluator.holds(self.formulas, self.fairness[at], Step::stutter(state))? {
+                self.fairness[..=at].rotate_right(1);
+                is_fair = false;
+                break;
+            }
+        }
+        self.evaluator.valuation.may_stutter.set(state, is_fair);
+        Ok(is_fair)
+    }
+
+    /// Returns `true` if stuttering forever in `state` is fair and meets `acceptance`.
+    pub(super) fn accepts_stuttering(&mut self, acceptance: FormulaId, state: u32) -> Result<bool, Halt> {
+        Ok(self.may_stutter(state)? && self.evaluator.holds(self.formulas, acceptance, Step::stutter(state))?)
+    }
+
+    /// Returns `true` if some fair cycle meets `acceptance`.
+    pub(super) fn has_cycle(&mut self, acceptance: FormulaId) -> Result<bool, Halt> {
+        if let Some(known) = self.has_cycle.get(&acceptance) {
+            return Ok(*known);
+        }
+        let mut found = false;
+        for at in 0..self.stuttering.len() {
+            found = found || self.accepts_stuttering(acceptance, self.stuttering[at])?;
+        }
+        for region in 0..self.regions.len() {
+            found = found || self.search_region(acceptance, region)?;
+        }
+        self.has_cycle.insert(acceptance, found);
+        Ok(found)
+    }
+
+    /// Returns `true` if a fair cycle through `state` meets `acceptance`.
+    pub(super) fn is_on_cycle(&mut self, acceptance: FormulaId, state: u32) -> Result<bool, Halt> {
+        let region = self.region_of[state as usize];
+        if region == NO_REGION {
+            // A state in which stuttering is fair lies on a fair cycle, so `new` has either put it into a region or
+            // recorded that.
+            let is_fair = self.evaluator.valuation.may_stutter.get(state) == Some(true);
+            return Ok(is_fair && self.accepts_stuttering(acceptance, state)?);
+        }
+        let known = |own: &Self| own.on_cycle.get(&acceptance)?.get(state);
+        if known(self).is_none() {
+            self.search_region(acceptance, region as usize)?;
+        }
+        Ok(known(self) == Some(true))
+    }
+
+    /// Records which states of a region lie on a fair cycle that meets `acceptance`. Returns `true` if any does.
+    fn search_region(&mut self, acceptance: FormulaId, region: usize) -> Result<bool, Halt> {
+        let table = self.on_cycle.entry(acceptance).or_default();
+        if table.get(self.regions[region][0]).is_some() {
+            return Ok(self.regions[region].iter().any(|state| table.get(*state) == Some(true)));
+        }
+        let Accepting { stuttering, components } = self.accepting_near(acceptance, self.regions[region][0])?;
+        let table = self.on_cycle.entry(acceptance).or_default();
+        self.regions[region].iter().for_each(|state| table.set(*state, false));
+        let states = components.iter().flat_map(|component| &component.states).chain(&stuttering);
+        states.for_each(|state| table.set(*state, true));
+        Ok(!stuttering.is_empty() || !components.is_empty())
+    }
+
+    /// Returns the fair cycles that meet `acceptance` in the region of `state`, which must be in a region.
+    pub(super) fn accepting_near(&mut self, acceptance: FormulaId, state: u32) -> Result<Accepting, Halt> {
+        let states = self.regions[self.region_of[state as usize] as usize].clone();
+        let clauses = [self.formulas.operands(All, acceptance), self.fairness.clone()].concat();
+        let mut accepting = Accepting::default();
+        self.refine(vec![Subgraph { states, filters: Vec::new(), clauses }], acceptance, &mut accepting)?;
+        Ok(accepting)
+    }
+
+    /// Adds the accepting cycles of all subgraphs in `todo` to `accepting`. The clauses of each subgraph derive from
+    /// fairness and from `acceptance`.
+    fn refine(
+        &mut self,
+        mut todo: Vec<Subgraph>,
+        acceptance: FormulaId,
+        accepting: &mut Accepting,
+    ) -> Result<(), Halt> {
+        while let Some(Subgraph { states, mut filters, clauses: all }) = todo.pop() {
+            let (mut clauses, mut invariants, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+            for clause in all {
+                match self.formulas.node(clause) {
+                    Node::Temporal(All, condition) if self.formulas.reads_step(*condition) => filters.push(*condition),
+                    Node::Temporal(All, condition) => invariants.push(*condition),
+                    Node::Literal(..) | Node::Junction(..) | Node::Temporal(Any, _) => clauses.push(clause),
+                }
+            }
+            for state in states {
+                if self.evaluator.all_hold(self.formulas, &invariants, Step::stutter(state))? {
+                    kept.push(state);
+                }
+            }
+            let partition = self.tarjan.partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
+            for state in partition.acyclic {
+                if self.accepts_stuttering(acceptance, state)? {
+                    accepting.stuttering.push(state);
+                }
+            }
+            for states in partition.cyclic {
+                let component = Subgraph { states, filters: filters.clone(), clauses: clauses.clone() };
+                self.test_component(component, accepting, &mut todo)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the strongly connected `component` to `accepting` if a tour of it meets its clauses. Otherwise adds the
+    /// cases in which a smaller cycle might meet them to `todo`.
+    fn test_component(
+        &mut self,
+        mut component: Subgraph,
+        accepting: &mut Accepting,
+        todo: &mut Vec<Subgraph>,
+    ) -> Result<(), Halt> {
+        if let Some(at) = component.clauses.iter().position(|clause| *clause == self.last_refutation) {
+            component.clauses.swap(0, at);
+        }
+        let (mut met, mut open, mut is_possible) = (Vec::new(), Vec::new(), true);
+        self.mark(&component, true);
+        for clause in &component.clauses {
+            match self.test(*clause, &component)? {
+                Outcome::Met => met.push(*clause),
+                Outcome::Open(rest) => open.extend(self.formulas.operands(All, rest)),
+                Outcome::Impossible => {
+                    (self.last_refutation, is_possible) = (*clause, false);
+                    break;
+                }
+            }
+        }
+        // An open conjunction may have conjuncts that are met. Only the others lead to a smaller subgraph.
+        let mut unmet = Vec::new();
+        for clause in open.into_iter().filter(|_| is_possible) {
+            if self.test(clause, &component)? == Outcome::Met { &mut met } else { &mut unmet }.push(clause);
+        }
+        self.mark(&component, false);
+        if !is_possible {
+            return Ok(());
+        }
+        if unmet.iter().any(|clause| matches!(self.formulas.node(*clause), Node::Temporal(All, _))) {
+            todo.push(Subgraph { clauses: [unmet, met].concat(), ..component });
+        } else if let Some((disjunction, others)) = unmet.split_first() {
+            for case in self.formulas.operands(Any, *disjunction) {
+                let clauses = [&self.formulas.operands(All, case), others, &met].concat();
+                todo.push(Subgraph { clauses, ..component.clone() });
+            }
+        } else {
+            accepting.components.push(component);
+        }
+        Ok(())
+    }
+
+    /// Selects or deselects the component to which [`test`](Self::test) and [`contains`](Self::contains) refer.
+    pub(super) fn mark(&mut self, component: &Subgraph, is_inside: bool) {
+        component.states.iter().for_each(|state| self.is_inside[*state as usize] = is_inside);
+    }
+
+    /// Returns `true` if `step`, which leads to the state `to`, belongs to the marked `component`.
+    pub(super) fn contains(&mut self, component: &Subgraph, step: Step, to: u32) -> Result<bool, Halt> {
+        Ok(self.is_inside[to as usize] && self.evaluator.all_hold(self.formulas, &component.filters, step)?)
+    }
+
+    /// Tests an acceptance condition on the marked `component`.
+    pub(super) fn test(&mut self, acceptance: FormulaId, component: &Subgraph) -> Result<Outcome, Halt> {
+        Ok(match self.formulas.node(acceptance).clone() {
+            Node::Temporal(All, condition) if self.has_step(condition, false, component)? => Outcome::Open(acceptance),
+            Node::Temporal(Any, condition) if !self.has_step(condition, true, component)? => Outcome::Impossible,
+            Node::Temporal(..) => Outcome::Met,
+            Node::Junction(quantifier, parts) => {
+                let (mut rest, mut is_open) = (Vec::new(), false);
+                for part in parts.iter() {
+                    match (quantifier, self.test(*part, component)?) {
+                        (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => return Ok(decisive),
+                        (All, Outcome::Met) => rest.push(*part),
+                        (Any, Outcome::Impossible) => {}
+                        (_, Outcome::Open(simpler)) => {
+                            rest.push(simpler);
+                            is_open = true;
+                        }
+                    }
+                }
+                match quantifier {
+                    _ if is_open => Outcome::Open(self.formulas.junction(quantifier, &rest)),
+                    All => Outcome::Met,
+                    Any => Outcome::Impossible,
+                }
+            }
+            Node::Literal(..) => unreachable!("an acceptance condition has no atom outside a temporal operator"),
+        })
+    }
+
+    /// Returns `true` if `condition` has the given `value` on some step of the marked `component`.
+    fn has_step(&mut self, condition: FormulaId, value: bool, component: &Subgraph) -> Result<bool, Halt> {
+        let (graph, reads_step) = (self.evaluator.graph, self.formulas.reads_step(condition));
+        for state in component.states.iter().copied() {
+            if !reads_step {
+                if self.evaluator.holds(self.formulas, condition, Step::stutter(state))? == value {
+                    return Ok(true);
+                }
+                continue;
+            }
+            for (step, to) in Step::all_from(graph, state).chain([(Step::stutter(state), state)]) {
+                if self.contains(component, step, to)? && self.evaluator.holds(self.formulas, condition, step)? == value
                 {
-                    continue;
-                }
-                let summary = own.summary(&component, &group);
-                let broken = |n: usize| !summary.taken[n] && summary.enabled[n];
-                let all_along = |n: usize| summary.count[n] == component.len();
-                let weak = |n: usize| !fairness[n].is_strong;
-                if (0..fairness.len()).any(|n| broken(n) && (weak(n) && all_along(n))) {
-                    continue;
-                }
-                let strong: Vec<usize> = (0..fairness.len()).filter(|n| broken(*n) && !weak(*n)).collect();
-                if strong.is_empty() {
-                    component.iter().for_each(|state| own.of[*state as usize] = count);
-                    count += 1;
-                    continue;
-                }
-                let is_left = |state: &u32| strong.iter().all(|n| !own.is_enabled(*state, *n));
-                let left: Vec<u32> = component.into_iter().filter(is_left).collect();
-                if !left.is_empty() {
-                    groups += 1;
-                    left.iter().for_each(|state| group[*state as usize] = groups);
-                    todo.push(left);
+                    return Ok(true);
                 }
             }
         }
-        own
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.of.iter().all(|component| *component == NONE)
-    }
-
-    /// Returns the id of the strongly connected component that contains `state`. Returns `None` unless that component
-    /// has a fair cycle that violates the property.
-    pub(super) fn of(&self, state: u32) -> Option<u32> {
-        Some(self.of[state as usize]).filter(|component| *component != NONE)
-    }
-
-    /// Returns `true` if the action of a fairness condition is enabled in `state`. `fairness` is the index of the
-    /// condition. Every outgoing edge counts, including edges that leave the state's strongly connected component.
-    pub(super) fn is_enabled(&self, state: u32, fairness: usize) -> bool {
-        self.graph.steps(state).iter().any(|edge| self.graph.fair(*edge).contains(&(fairness as u16)))
-    }
-
-    fn summary(&self, component: &[u32], group: &[u32]) -> FairnessSummary {
-        let count = self.fairness.len();
-        let mut summary =
-            FairnessSummary { taken: vec![false; count], enabled: vec![false; count], count: vec![0; count] };
-        let mut last = vec![NONE; count];
-        for state in component {
-            for edge in self.graph.steps(*state) {
-                let inside = group[edge.to as usize] == group[*state as usize];
-                for n in self.graph.fair(*edge).iter().map(|n| usize::from(*n)) {
-                    summary.taken[n] |= inside;
-                    summary.enabled[n] = true;
-                    summary.count[n] += usize::from(last[n] != *state);
-                    last[n] = *state;
-                }
-            }
-        }
-        summary
-    }
-}
-
-/// The working state of an iterative version of Tarjan's SCC algorithm.
-struct TarjanState {
-    /// The discovery time of each state, starting at 1. It is 0 for an unvisited state.
-    index: Vec<u32>,
-    /// Tarjan's low-link value of each state: the smallest discovery time among the states that it can reach and that
-    /// are still on the stack. It is [`NONE`] once the state's component is complete.
-    lowlink: Vec<u32>,
-    time: u32,
-}
-
-impl TarjanState {
-    fn new(states: usize) -> Self {
-        Self { index: vec![0; states], lowlink: vec![0; states], time: 0 }
-    }
-
-    /// Returns the strongly connected components of the part of `graph` that consists of `states`.
-    ///
-    /// `group` maps every state of the graph to a group id, and only edges within a group are followed. `states` must
-    /// list exactly the states of one group.
-    fn components(&mut self, graph: &Graph, group: &[u32], states: &[u32]) -> Vec<Vec<u32>> {
-        states.iter().for_each(|state| self.index[*state as usize] = 0);
-        self.time = 0;
-        let (mut all, mut stack, mut calls) = (Vec::new(), Vec::new(), Vec::new());
-        for root in states {
-            if self.index[*root as usize] == 0 {
-                self.enter(*root, &mut stack, &mut calls);
-            }
-            while let Some((state, next)) = calls.last_mut() {
-                let state = *state;
-                let Some(edge) = graph.steps(state).get(*next) else {
-                    calls.pop();
-                    self.leave(state, &mut stack, &calls, &mut all);
-                    continue;
-                };
-                *next += 1;
-                let to = edge.to as usize;
-                if group[to] != group[state as usize] {
-                    continue;
-                }
-                if self.index[to] == 0 {
-                    self.enter(edge.to, &mut stack, &mut calls);
-                } else if self.lowlink[to] != NONE {
-                    self.lowlink[state as usize] = self.lowlink[state as usize].min(self.index[to]);
-                }
-            }
-        }
-        all
-    }
-
-    fn enter(&mut self, state: u32, stack: &mut Vec<u32>, calls: &mut Vec<(u32, usize)>) {
-        self.time += 1;
-        self.index[state as usize] = self.time;
-        self.lowlink[state as usize] = self.time;
-        stack.push(state);
-        calls.push((state, 0));
-    }
-
-    fn leave(&mut self, state: u32, stack: &mut Vec<u32>, calls: &[(u32, usize)], all: &mut Vec<Vec<u32>>) {
-        let lowlink = self.lowlink[state as usize];
-        if lowlink == self.index[state as usize] {
-            let from = stack.iter().rposition(|on| *on == state).unwrap_or(0);
-            let component = stack.split_off(from);
-            component.iter().for_each(|state| self.lowlink[*state as usize] = NONE);
-            all.push(component);
-        }
-        if let Some((caller, _)) = calls.last() {
-            // A state whose component is complete does not affect its parent's lowlink.
-            if self.lowlink[state as usize] != NONE {
-                self.lowlink[*caller as usize] = self.lowlink[*caller as usize].min(lowlink);
-            }
-        }
+        Ok(false)
     }
 }

@@ -1,126 +1,113 @@
-//! Builds the cycle of a liveness counterexample inside a fair component.
+//! Builds the cycle of a liveness counterexample inside an accepting component.
 //!
-//! The cycle is assembled greedily from shortest paths, each to the nearest state or edge that meets an outstanding
-//! fairness or acceptance requirement. It makes no other detours.
+//! The cycle is assembled greedily from shortest paths, each to the nearest step that meets an outstanding requirement.
+//! It makes no other detours.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 
-use super::components::FairComponents;
-use super::AcceptanceCondition;
-use crate::search::graph::Edge;
+use foldhash::HashMap;
 
-/// A checklist for building the cycle of a liveness counterexample. It tracks the fairness conditions that the cycle
-/// must still satisfy, and the sets of states that it must still visit.
-struct CycleRequirements<'c> {
-    components: &'c FairComponents<'c>,
-    /// For each fairness condition, `true` if the cycle does not yet satisfy it.
-    fairness: Vec<bool>,
-    visits: &'c [u16],
-    /// The sets of states that the cycle has yet to visit, with one bit per set. To violate the property, the cycle
-    /// must pass through at least one state of each such set (an acceptance set).
-    needed: u16,
-}
+use super::components::{CycleFinder, Outcome, Subgraph};
+use super::evaluator::{Halt, Step};
+use super::formulas::Quantifier::{All, Any};
+use super::formulas::{FormulaId, Node};
+use crate::model::system::Worker;
 
-impl CycleRequirements<'_> {
-    fn is_empty(&self) -> bool {
-        self.needed == 0 && self.fairness.iter().all(|missing| !missing)
-    }
-
-    /// Returns `true` if visiting `state` brings the cycle under construction closer to being a counterexample. There
-    /// are two such cases:
-    ///
-    /// * The cycle must visit certain sets of states to violate the property, and `state` is in one that it has not
-    ///   visited yet.
-    /// * A weak fairness condition is not yet satisfied, and its action is disabled in `state`.
-    fn is_met_by_state(&self, state: u32) -> bool {
-        let is_disabled = |n: usize| self.is_weak(n) && !self.components.is_enabled(state, n);
-        self.needed & self.visits[state as usize] != 0 || self.missing().any(is_disabled)
-    }
-
-    fn is_met_by_edge(&self, edge: Edge) -> bool {
-        self.components.graph.fair(edge).iter().any(|n| self.fairness[usize::from(*n)])
-    }
-
-    fn missing(&self) -> impl Iterator<Item = usize> + '_ {
-        self.fairness.iter().enumerate().filter(|(_, missing)| **missing).map(|(n, _)| n)
-    }
-
-    fn is_weak(&self, n: usize) -> bool {
-        !self.components.fairness[n].is_strong
-    }
-
-    /// Records that the cycle under construction passes through `state`. This satisfies each weak fairness condition
-    /// whose action is disabled there. It also counts as a visit to each acceptance set that contains `state`.
-    fn visit_state(&mut self, state: u32) {
-        for n in 0..self.fairness.len() {
-            self.fairness[n] &= !self.is_weak(n) || self.components.is_enabled(state, n);
+impl<W: Worker> CycleFinder<'_, W> {
+    /// Returns a fair cycle from `start` back to itself that meets `acceptance`. Such a cycle must exist.
+    pub(super) fn cycle(&mut self, acceptance: FormulaId, start: u32) -> Result<Vec<Step>, Halt> {
+        if self.accepts_stuttering(acceptance, start)? {
+            return Ok(vec![Step::stutter(start)]);
         }
-        self.needed &= !self.visits[state as usize];
-    }
-
-    /// Records that the cycle under construction takes `edge` and then visits the edge's target state. This satisfies
-    /// each fairness condition whose action the edge performs.
-    fn take_edge(&mut self, edge: Edge) {
-        self.components.graph.fair(edge).iter().for_each(|n| self.fairness[usize::from(*n)] = false);
-        self.visit_state(edge.to);
-    }
-}
-
-impl FairComponents<'_> {
-    /// Builds the cycle of a counterexample, from the state `start` back to itself, and returns its edges. The cycle is
-    /// fair and meets the condition `violation`. The result is empty if staying in `start` forever is already a
-    /// counterexample.
-    pub(super) fn cycle(&self, start: u32, violation: &AcceptanceCondition) -> Vec<Edge> {
-        // In a fair component, a strongly fair action is either taken by some edge or enabled in no state. In the
-        // second case the cycle need not take it.
-        let is_missing = |n: usize| !self.fairness[n].is_strong || self.has_enabled(start, n);
-        let fairness = (0..self.fairness.len()).map(is_missing).collect();
-        let mut missing =
-            CycleRequirements { components: self, fairness, visits: &violation.visits, needed: violation.needed };
-        missing.visit_state(start);
-        let (mut cycle, mut at) = (Vec::new(), start);
+        let mut components = self.accepting_near(acceptance, start)?.components.into_iter();
+        let component = components.find(|component| component.states.binary_search(&start).is_ok());
+        let component = component.expect("the state lies on an accepting cycle");
+        self.mark(&component, true);
+        let mut missing = Vec::new();
+        for clause in &component.clauses {
+            self.require(*clause, &component, &mut missing)?;
+        }
+        let (graph, mut cycle, mut at) = (self.evaluator.graph, Vec::new(), start);
         while !missing.is_empty() {
-            let path = self.path(at, |state| missing.is_met_by_state(state), |edge| missing.is_met_by_edge(edge));
-            let Some(last) = path.last() else { break };
-            at = last.to;
-            path.iter().for_each(|edge| missing.take_edge(*edge));
-            cycle.extend(path);
+            let wanted = self.formulas.junction(Any, &missing);
+            let path = self.path(&component, at, |own, step, _| own.evaluator.holds(own.formulas, wanted, step))?;
+            for step in path {
+                self.retain_unmet(&mut missing, step)?;
+                at = step.to(graph);
+                cycle.push(step);
+            }
         }
-        if at != start {
-            cycle.extend(self.path(at, |state| state == start, |_| false));
+        if at != start || cycle.is_empty() {
+            cycle.extend(self.path(&component, at, |_, _, to| Ok(to == start))?);
         }
-        cycle
+        self.mark(&component, false);
+        Ok(cycle)
     }
 
-    /// Returns `true` if a fair action is enabled in some state of a strongly connected component. `inside` is any
-    /// state of that component, and `fairness` is the index of the action's fairness condition.
-    fn has_enabled(&self, inside: u32, fairness: usize) -> bool {
-        let component = self.of(inside);
-        (0..self.graph.len()).any(|state| self.of(state) == component && self.is_enabled(state, fairness))
-    }
-
-    /// Returns a shortest non-empty path from the state `from` that ends in a goal state or with a goal edge, and that
-    /// stays inside the strongly connected component of `from`. The result is empty if there is no such path.
-    fn path(&self, from: u32, is_goal: impl Fn(u32) -> bool, is_goal_edge: impl Fn(Edge) -> bool) -> Vec<Edge> {
-        let (mut before, mut queue) = (HashMap::<u32, (u32, Edge)>::new(), VecDeque::from([from]));
-        while let Some(at) = queue.pop_front() {
-            for edge in self.graph.steps(at).iter().filter(|edge| self.of(edge.to) == self.of(from)) {
-                if is_goal(edge.to) || is_goal_edge(*edge) {
-                    let (mut path, mut at) = (vec![*edge], at);
-                    while at != from {
-                        let (earlier, edge) = before[&at];
-                        path.push(edge);
-                        at = earlier;
+    /// Appends conditions to `required`, such that a cycle in `component` meets `clause` if each of them holds on one of
+    /// its steps. A tour of `component` must meet `clause`.
+    fn require(&mut self, clause: FormulaId, component: &Subgraph, required: &mut Vec<FormulaId>) -> Result<(), Halt> {
+        match self.formulas.node(clause).clone() {
+            Node::Temporal(Any, condition) => required.push(condition),
+            Node::Temporal(All, _) | Node::Literal(..) => {}
+            Node::Junction(All, parts) => parts.iter().try_for_each(|part| self.require(*part, component, required))?,
+            Node::Junction(Any, parts) => {
+                let mut options = Vec::new();
+                for part in parts.iter() {
+                    if self.test(*part, component)? == Outcome::Met {
+                        let mut option = Vec::new();
+                        self.require(*part, component, &mut option)?;
+                        options.push(option);
                     }
-                    path.reverse();
-                    return path;
                 }
-                if edge.to != from && !before.contains_key(&edge.to) {
-                    before.insert(edge.to, (at, *edge));
-                    queue.push_back(edge.to);
+                let fewest = options.iter().min_by_key(|option| option.len()).expect("a disjunct is met");
+                if fewest.len() == 1 {
+                    let single: Vec<_> = options.iter().filter(|option| option.len() == 1).map(|one| one[0]).collect();
+                    required.push(self.formulas.junction(Any, &single));
+                } else {
+                    required.extend(fewest);
                 }
             }
         }
-        Vec::new()
+        Ok(())
+    }
+
+    /// Removes the conditions from `missing` that hold on `step`.
+    fn retain_unmet(&mut self, missing: &mut Vec<FormulaId>, step: Step) -> Result<(), Halt> {
+        for condition in std::mem::take(missing) {
+            if !self.evaluator.holds(self.formulas, condition, step)? {
+                missing.push(condition);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a shortest non-empty path from the state `from`, inside the marked `component`, whose last step satisfies
+    /// `is_goal`. The callback also receives the step's target. Such a path must exist.
+    fn path(
+        &mut self,
+        component: &Subgraph,
+        from: u32,
+        is_goal: impl Fn(&mut Self, Step, u32) -> Result<bool, Halt>,
+    ) -> Result<Vec<Step>, Halt> {
+        let (graph, mut before) = (self.evaluator.graph, HashMap::<u32, Step>::default());
+        let mut queue = VecDeque::from([from]);
+        loop {
+            let at = queue.pop_front().expect("every step of a component is reachable inside it");
+            for (step, to) in [(Step::stutter(at), at)].into_iter().chain(Step::all_from(graph, at)) {
+                self.evaluator.tick(1)?;
+                if !self.contains(component, step, to)? {
+                    continue;
+                }
+                if is_goal(self, step, to)? {
+                    let steps = std::iter::successors(Some(step), |step| before.get(&step.from).copied());
+                    return Ok(steps.collect::<Vec<_>>().into_iter().rev().collect());
+                }
+                if to != from && !before.contains_key(&to) {
+                    before.insert(to, step);
+                    queue.push_back(to);
+                }
+            }
+        }
     }
 }
