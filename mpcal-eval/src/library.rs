@@ -1,5 +1,12 @@
 //! The operators of the standard and community modules that are implemented in Rust.
 
+mod bags;
+mod collections;
+mod random;
+mod registers;
+mod sequences;
+mod tlc;
+
 use crate::machine::{Eval, Machine, Operator};
 use crate::spec::{Builtin, NativeId};
 use crate::value::ValueId;
@@ -14,7 +21,37 @@ pub(crate) struct Native {
     pub(crate) passing: Passing,
     /// The implementation. It receives the value arguments and the operator arguments as two lists, each in order. Its
     /// result may be symbolic.
-    pub(crate) run: fn(&mut Machine, &[ValueId], &[Operator]) -> Eval,
+    pub(crate) run: Implementation,
+}
+
+type Implementation = fn(&mut Machine, &[ValueId], &[Operator]) -> Eval;
+
+/// The name of a module, with constructors for the rows of its table. The operators receive forced arguments.
+#[derive(Clone, Copy)]
+struct Module(&'static str);
+
+impl Module {
+    const fn cheap(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
+        Native { module: self.0, name, parameters, effect: Effect::Cheap, passing: Passing::Forced, run }
+    }
+
+    const fn pure(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
+        Native { effect: Effect::Pure, ..self.cheap(name, parameters, run) }
+    }
+
+    const fn impure(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
+        Native { effect: Effect::Impure, ..self.cheap(name, parameters, run) }
+    }
+
+    const fn stateful(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
+        Native { effect: Effect::Stateful, ..self.cheap(name, parameters, run) }
+    }
+}
+
+impl Native {
+    const fn passing(self, passing: Passing) -> Self {
+        Self { passing, ..self }
+    }
 }
 
 pub(crate) const MAX_PARAMETERS: usize = 12;
@@ -46,7 +83,7 @@ pub(crate) enum Passing {
 }
 
 /// The native operators, in one table for each file.
-const TABLES: &[&[Native]] = &[];
+const TABLES: &[&[Native]] = &[sequences::TABLE, tlc::TABLE, registers::TABLE, bags::TABLE, random::TABLE];
 
 fn natives() -> impl Iterator<Item = &'static Native> {
     TABLES.iter().copied().flatten()

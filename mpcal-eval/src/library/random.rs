@@ -1,0 +1,101 @@
+//! `RandomElement` and the module `Randomization`. A set of functions or subsets is sampled without being enumerated.
+
+use foldhash::HashSet;
+
+use super::collections::{natural, tabulate};
+use super::{Module, Native, Passing};
+use crate::machine::{Eval, Machine, Operator, Size};
+use crate::value::{Symbolic, ValueId};
+
+const RANDOMIZATION: Module = Module("Randomization");
+
+pub(super) const TABLE: &[Native] = &[
+    Module("TLC").impure("RandomElement", &[0], |m, a, _| element(m, a[0])).passing(Passing::Symbolic),
+    RANDOMIZATION.impure("RandomSubset", &[0, 0], subset).passing(Passing::Symbolic),
+    RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], set_of_subsets),
+];
+
+/// Returns a uniformly distributed element of a finite set.
+fn element(m: &mut Machine, value: ValueId) -> Eval {
+    m.tick()?;
+    let set = m.as_set(value)?;
+    match m.store.form(set) {
+        Some(Symbolic::Interval) => {
+            let range = m.as_integer(m.store.item(set, 0))?..=m.as_integer(m.store.item(set, 1))?;
+            Ok(m.store.integer(m.random.i64(range)))
+        }
+        Some(Symbolic::FunctionSet) => tabulate(m, m.store.item(set, 0), |m, _| element(m, m.store.item(set, 1))),
+        Some(Symbolic::Product) => {
+            let start = m.stack.len();
+            for at in 1..m.store.len(set) {
+                let part = element(m, m.store.item(set, at))?;
+                m.stack.push(part);
+            }
+            Ok(m.finish_function(m.store.item(set, 0), start))
+        }
+        Some(Symbolic::PowerSet) => m.explicit_set(m.store.item(set, 0)).and_then(|base| toss_coins(m, base, 0.5)),
+        _ => match m.explicit_set(set).map(|set| (set, m.store.len(set)))? {
+            (set, 0) => Err(m.mismatch("a non-empty set", set)),
+            (set, len) => Ok(m.store.item(set, m.random.usize(..len))),
+        },
+    }
+}
+
+/// Returns a subset of an explicit set that has each element with the given probability.
+fn toss_coins(m: &mut Machine, set: ValueId, probability: f64) -> Eval {
+    m.tick()?;
+    let start = m.stack.len();
+    m.stack.extend(m.store.items(set).iter().filter(|_| m.random.f64() < probability));
+    Ok(m.finish_sorted_set(start))
+}
+
+fn subset(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let (start, count, set) = (m.stack.len(), natural(m, a[0])?, m.as_set(a[1])?);
+    // Drawing until there are enough distinct elements is fast as long as most draws are new.
+    if has_many_elements(m, set, count)? {
+        m.check_size(count as u64)?;
+        let mut drawn = HashSet::default();
+        while drawn.len() < count {
+            drawn.insert(element(m, set)?);
+        }
+        m.stack.extend(drawn);
+    } else {
+        let set = m.explicit_set(set)?;
+        m.stack.extend_from_slice(m.store.items(set));
+        m.random.shuffle(&mut m.stack[start..]);
+        m.stack.truncate(start.saturating_add(count));
+    }
+    Ok(m.finish_set(start))
+}
+
+/// Returns `true` if the set has more than twice `count` elements. If its form gives only a bound on its size, the
+/// parts of the set are built to find out.
+fn has_many_elements(m: &mut Machine, set: ValueId, count: usize) -> Eval<bool> {
+    fn build_parts(m: &mut Machine, set: ValueId) -> Eval<()> {
+        let first = match (m.size(set), m.store.form(set)) {
+            (Size::Exactly(_) | Size::Infinite, _) => return Ok(()),
+            (_, Some(Symbolic::FunctionSet | Symbolic::PowerSet)) => 0,
+            (_, Some(Symbolic::Product)) => 1,
+            _ => return m.explicit_set(set).map(drop),
+        };
+        (first..m.store.len(set)).try_for_each(|at| build_parts(m, m.store.item(set, at)))
+    }
+    build_parts(m, set)?;
+    Ok(matches!(m.size(set), Size::Exactly(size) if size / 2 > count as u64))
+}
+
+fn set_of_subsets(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let (count, mean, set) = (natural(m, a[0])?, natural(m, a[1])?, m.explicit_set(a[2])?);
+    let (start, len) = (m.stack.len(), m.store.len(set));
+    if len < 63 && count as u64 > 1 << len {
+        return Err(m.fail(format!("cannot pick {count} subsets of a set with {len} elements")));
+    } else if mean > len {
+        return Err(m.fail(format!("the subsets of a set with {len} elements cannot have the average size {mean}")));
+    }
+    m.check_size(count as u64)?;
+    for _ in 0..count {
+        let subset = toss_coins(m, set, mean as f64 / len as f64)?;
+        m.stack.push(subset);
+    }
+    Ok(m.finish_set(start))
+}
