@@ -26,6 +26,8 @@ pub(crate) mod region;
 mod stale;
 mod stmt;
 mod tokens;
+#[cfg(feature = "interpret")]
+pub(crate) mod verbatim;
 
 use std::ops::Range;
 
@@ -35,8 +37,6 @@ use crate::syntax::ast::{Block, Module};
 
 use header::{Dialect, Header};
 use lex::{lex, LexerOutput, Token};
-#[cfg(feature = "interpret")]
-pub(crate) use module::parse_verbatim;
 pub(crate) use stale::{checksum_comment, stale_translation};
 
 /// The maximum nesting depth of expressions and statements.

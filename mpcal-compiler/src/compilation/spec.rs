@@ -6,7 +6,9 @@ use super::{Compilation, Options};
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::source::{Source, Sources};
 use crate::base::stack::with_stack;
+use crate::front::community::library_module;
 use crate::front::load::ModuleReader;
+use crate::front::spec::bundle;
 use crate::front::spec::load::{load, Translated};
 use crate::syntax;
 use crate::syntax::ast::Unit;
@@ -16,6 +18,8 @@ use crate::syntax::ast::Unit;
 #[non_exhaustive]
 pub struct SpecOptions {
     /// The TLC configuration (`.cfg`), which gives the values of constants and the formulas to check.
+    ///
+    /// It may also be a file `Name.tla` with a part that starts with the line `---- CONFIG Name ----`.
     pub configuration: Option<Source>,
     /// `true` to order strings and model values as TLC does, even if the specification has an algorithm.
     pub follow_tlc: bool,
@@ -66,10 +70,18 @@ impl SpecCompilation {
 
     fn resolve(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions) -> Self {
         let mut out = Diagnostics::default();
+        let (source, bundle) = match bundle::root(&source) {
+            Some(root) => (root, Some(source)),
+            None => (source, None),
+        };
+        let bundled = |name: &str| {
+            bundle.as_ref().and_then(|file| bundle::module(file, name)).filter(|_| library_module(name).is_none())
+        };
+        let reader: &ModuleReader<'_> = &|name| Ok(reader(name)?.or_else(|| bundled(name)));
         let mut translator = Translator { reader, has_mpcal_block: false, failure: None };
         let root = translator.translate(source);
         let mut sources = Sources::new(root.source.clone());
-        let configuration = options.configuration.clone().and_then(|file| sources.add(file));
+        let configuration = options.configuration.as_ref().and_then(|file| sources.add(bundle::configuration(file)));
         let mut configuration_problems = Diagnostics::default();
         let configuration = configuration
             .map(|file| (crate::front::configuration::parse(file, &mut configuration_problems), file.span(0..0)));
@@ -169,7 +181,7 @@ impl Translator<'_> {
 
 /// Returns `true` if a module defines `Init` or `Next`, as every translation does.
 fn has_translation(source: &Source) -> bool {
-    let (module, _) = syntax::parse_verbatim(source, &mut Diagnostics::default());
+    let module = syntax::verbatim::parse(source, &mut Diagnostics::default()).module;
     module
         .units
         .iter()

@@ -1,6 +1,6 @@
 //! The front end for plain TLA+: from a root module and a TLC configuration to the evaluator's [`Spec`].
 //!
-//! 1. [`load`] parses the root module and the modules that it needs.
+//! 1. [`load`] parses the root module and the modules that it needs, which [`bundle`] may find in the same file.
 //! 2. [`modules`] resolves each module once, as SANY does, into a [`program::Program`]. It uses [`expr`], [`reference`]
 //!    and [`selection`] for expressions, and [`level`] to check their levels.
 //! 3. [`overrides`] matches the configuration's `CONSTANTS` with the program's constants and definitions.
@@ -8,6 +8,7 @@
 //!    they reach, once for each instance.
 //! 5. [`name_order`] computes TLC's order of strings.
 
+pub(crate) mod bundle;
 mod expr;
 mod instantiate;
 mod level;

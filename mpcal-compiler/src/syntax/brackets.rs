@@ -85,6 +85,7 @@ pub(super) fn set(start: Tokens<'_>) -> Res<'_, Expr> {
     let (i, mut items) = separated_list0(symbol(","), expr).parse(i)?;
     if items.len() == 1 && i.is_symbol(":") {
         let (i, bindings) = delimited(symbol(":"), separated_list1(symbol(","), binding), symbol("}")).parse(i)?;
+        i.cx.set_maps.borrow_mut().push((items[0].span, start.span_to(i).end));
         return Ok((i, node(start, i, ExprKind::Map(Box::new(items.remove(0)), bindings))));
     }
     let (i, _) = symbol("}")(i)?;

@@ -20,32 +20,16 @@ use crate::syntax::ast::{Definition, Expr, ExprKind, Module, ModuleInstance, Nam
 
 /// Parses a whole module. A unit with a syntax error is reported and skipped.
 pub(super) fn parse_module(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Module {
-    parse_in(ParseContext::new(source), tokens, out)
+    let cx = ParseContext::new(source);
+    let module = parse_in(&cx, tokens);
+    cx.finish(out);
+    module
 }
 
-/// Parses a module as SANY reads it, for the model checker. Returns the module, and its words and strings in source order.
-///
-/// A TLA+ translation is part of [`Module::units`], and the tree keeps theorems and expression labels.
-#[cfg(feature = "interpret")]
-pub(crate) fn parse_verbatim(source: &Source, out: &mut Diagnostics) -> (Module, Vec<std::sync::Arc<str>>) {
-    let tokens = super::lex::lex(source, 0, super::lex::LexerStop::EndWithTranslation, out).tokens;
-    let (mut seen, mut words) = (std::collections::HashSet::new(), Vec::new());
-    for token in tokens.iter().filter(|token| matches!(token.kind, TokenKind::Word | TokenKind::String)) {
-        let text = source.slice(token.span);
-        if seen.insert(text) {
-            let is_string = token.kind == TokenKind::String;
-            words.push(if is_string { super::expr::unescape(&text[1..text.len() - 1]).into() } else { text.into() });
-        }
-    }
-    let mut cx = ParseContext::new(source);
-    cx.is_verbatim = true;
-    (parse_in(cx, &tokens, out), words)
-}
-
-fn parse_in(cx: ParseContext<'_>, tokens: &[Token], out: &mut Diagnostics) -> Module {
-    let source = cx.source;
-    let start = Tokens::new(&cx, tokens, false);
-    let module = match module(start) {
+/// Parses a whole module, and leaves its diagnostics in `cx`.
+pub(super) fn parse_in<'a>(cx: &'a ParseContext<'a>, tokens: &'a [Token]) -> Module {
+    let (source, start) = (cx.source, Tokens::new(cx, tokens, false));
+    match module(start) {
         Ok((rest, mut module)) => {
             module.instantiates = instantiated(source, &tokens[..tokens.len() - rest.all().len()]);
             module
@@ -54,9 +38,7 @@ fn parse_in(cx: ParseContext<'_>, tokens: &[Token], out: &mut Diagnostics) -> Mo
             start.report_farthest();
             Module::default()
         }
-    };
-    cx.finish(out);
-    module
+    }
 }
 
 /// Returns the module name that follows each `INSTANCE` keyword in `tokens`.

@@ -38,6 +38,8 @@ pub(super) struct ParseContext<'a> {
     /// `true` to keep what only the model checker needs: statements with their names, expression labels, and the
     /// nesting of conjunctions and disjunctions. No code is generated from such a tree, so it may also be deeper.
     pub(super) is_verbatim: bool,
+    /// For each set `{e : x \in S}` parsed so far, the span of `e` and the position at which the set ends.
+    pub(super) set_maps: RefCell<Vec<(Span, u32)>>,
 }
 
 impl<'a> ParseContext<'a> {
@@ -50,6 +52,7 @@ impl<'a> ParseContext<'a> {
             unclosed_body: Cell::default(),
             height: Cell::default(),
             is_verbatim: false,
+            set_maps: RefCell::default(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Name resolution for expressions: from the syntax tree to terms.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use mpcal_eval::spec::{Binder, Builtin, Definition, LocalId, Parameter, Term, TermKind, Update};
@@ -12,6 +13,14 @@ use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{self, Binding, Expr, ExprKind, Name, PathSegment, Quantifier, Unit};
+
+/// The state of the innermost definition or labelled expression, against which a label inside it is checked.
+#[derive(Default)]
+pub(super) struct LabelScope {
+    /// The names that have been bound so far. Those still in scope must be the parameters of a label.
+    bound: HashSet<LocalId>,
+    labels: HashSet<Symbol>,
+}
 
 impl Resolver<'_> {
     pub(super) fn expr(&mut self, e: &Expr) -> Term {
@@ -159,7 +168,9 @@ impl Resolver<'_> {
 
     /// Brings the bound `names` into scope.
     pub(super) fn bind_all(&mut self, names: &[Name]) -> Vec<LocalId> {
-        names.iter().map(|name| self.bind(name.text, name.span, Vec::new())).collect()
+        let ids: Vec<_> = names.iter().map(|name| self.bind(name.text, name.span, Vec::new())).collect();
+        self.labels.bound.extend(&ids);
+        ids
     }
 
     /// Brings the parameters of an operator or an instance into scope.
@@ -212,7 +223,7 @@ impl Resolver<'_> {
 
     /// Resolves the parameters and the body of a definition, in a module or in a `LET`.
     pub(super) fn definition(&mut self, name: Symbol, text: &ast::Definition) -> Definition {
-        let outer = self.scope.len();
+        let (outer, labels) = (self.scope.len(), std::mem::take(&mut self.labels));
         let parameters = self.parameters(&text.parameters);
         let body = match &text.domain {
             Some(domain) => {
@@ -221,6 +232,7 @@ impl Resolver<'_> {
             None => self.expr(&text.body),
         };
         self.scope.truncate(outer);
+        self.labels = labels;
         Definition { name: (*name).into(), parameters, body }
     }
 
@@ -274,18 +286,31 @@ impl Resolver<'_> {
     }
 
     fn labelled(&mut self, label: &Name, parameters: &[Name], body: &Expr, whole: Span) -> TermKind {
-        let mut bound = Vec::new();
-        for parameter in parameters {
-            match self.lookup(parameter.text) {
-                Some(Target::Local(id)) => bound.push(id),
-                Some(_) | None => {
-                    let message = format!("the label's parameter `{}` is not a bound name", parameter.text);
-                    self.report(Diagnostic::error("unknown-name", parameter.span, message));
-                }
-            }
+        let is_bound = |(name, _, target): &(Symbol, Span, Target)| {
+            let Target::Local(id) = target else { return None };
+            self.labels.bound.contains(id).then_some((*name, *id))
+        };
+        let bound: Vec<_> = self.scope.iter().filter_map(is_bound).collect();
+        let find = |parameter: &Name| bound.iter().find(|(name, _)| *name == parameter.text).map(|(_, id)| *id);
+        let ids: Vec<_> = parameters.iter().filter_map(find).collect();
+        if parameters.len() != bound.len() || bound.iter().any(|(_, id)| !ids.contains(id)) {
+            let names: Vec<_> = bound.iter().map(|(name, _)| &**name).collect();
+            let list = if names.is_empty() { String::new() } else { format!("({})", names.join(", ")) };
+            self.report(
+                Diagnostic::error("arity", label.span, format!("the label `{}` has the wrong parameters", label.text))
+                    .because("it must list the names that are bound since the enclosing definition or label")
+                    .help(format!("write `{}{list}::`", label.text)),
+            );
         }
-        self.program.labels.insert(location(whole), (label.text, bound));
-        TermKind::Let(Vec::new(), self.boxed(body))
+        if !self.labels.labels.insert(label.text) {
+            let message = format!("the label `{}` is defined twice", label.text);
+            self.report(Diagnostic::error("duplicate-name", label.span, message));
+        }
+        self.program.labels.insert(location(whole), (label.text, ids));
+        let outer = std::mem::take(&mut self.labels);
+        let body = self.boxed(body);
+        self.labels = outer;
+        TermKind::Let(Vec::new(), body)
     }
 }
 

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::fmt;
 
-use mpcal_eval::spec::{Builtin, LocalId, Parameter, Term, TermKind};
+use mpcal_eval::spec::{Binder, Builtin, LocalId, Parameter, Term, TermKind};
 
 use super::program::{span, EntityKind, Program};
 use crate::base::diagnostic::Diagnostic;
@@ -57,6 +57,11 @@ impl Signature {
         let level = if matches!(kind, EntityKind::Variable) { Level::State } else { Level::Constant };
         let raises_level = matches!(kind, EntityKind::Constant | EntityKind::Native(_));
         Self { level, parameters: vec![Usage { raises_level, ..UNUSED }; parameter_count] }
+    }
+
+    /// Returns `true` if some argument must not be an action.
+    pub(super) fn primes_parameter(&self) -> bool {
+        self.parameters.iter().any(|usage| usage.limit < Level::Action)
     }
 
     /// Returns this signature with `count` more parameters at its start.
@@ -143,6 +148,7 @@ impl Checker<'_> {
                 return self.call(&self.program.entity(*entity).signature, 0, arguments)
             }
             TermKind::Builtin(builtin, operands) => return self.builtin(*builtin, operands),
+            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => return self.quantifier(binders, body),
             TermKind::Local(id, arguments) => {
                 let Some(at) = self.open.iter().rposition(|(open, _)| open == id) else {
                     let (signature, parameters) = self.operators.get(id).cloned().unwrap_or_default();
@@ -161,6 +167,14 @@ impl Checker<'_> {
         }
         term.each_child(|child| bound = bound.join(self.term(child)));
         bound
+    }
+
+    fn quantifier(&mut self, binders: &[Binder], body: &Term) -> Bound {
+        let body = self.term(body);
+        let limit = if body.level == Level::Temporal { Level::State } else { Level::Action };
+        binders
+            .iter()
+            .fold(body, |bound, binder| bound.join(self.limited(&binder.set, limit, "the set of this quantifier")))
     }
 
     fn builtin(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {

@@ -9,8 +9,9 @@ use crate::base::source::{Source, Sources, MAX_BYTES};
 use crate::base::symbol::Symbol;
 use crate::front::community;
 use crate::front::load::ModuleReader;
-use crate::syntax;
 use crate::syntax::ast::{Module, Name, Unit};
+use crate::syntax::portability::warn_module_name;
+use crate::syntax::verbatim::{self, VerbatimModule};
 
 /// The text of a module, with a TLA+ translation of its algorithm if it has one.
 pub(crate) struct Translated {
@@ -24,8 +25,10 @@ pub(crate) struct Translated {
 /// A parsed file.
 pub(super) struct File {
     pub module: Module,
-    /// The distinct words and strings of the file, in source order.
+    /// The identifiers, as in [`VerbatimModule::words`].
     pub words: Vec<Arc<str>>,
+    /// The string literals, as in [`VerbatimModule::strings`].
+    pub strings: Vec<Arc<str>>,
     /// The modules in other files that the module or a nested module extends.
     pub extends: Vec<Name>,
     /// The modules in other files that the module or a nested module instantiates.
@@ -67,6 +70,7 @@ pub(crate) fn load(
     out: &mut Diagnostics,
 ) -> Files {
     let root = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
+    warn_module_name(sources.model(), &root.module, out);
     let index: HashMap<_, _> = root.module.name.iter().map(|name| (name.text, 0)).collect();
     let mut requested: HashSet<_> = index.keys().copied().collect();
     let mut files = Files { list: vec![root], index };
@@ -96,9 +100,9 @@ fn read(
         .map_err(|cause| out.push(error(format!("cannot read module `{}`: {cause}", name.text))))
         .ok()?;
     let is_built_in = own.is_none();
-    let plain = |source| Translated { source, has_algorithm: false, needs_tlc: false };
+    let plain = |(path, text)| Translated { source: Source::new(path, text), has_algorithm: false, needs_tlc: false };
     // A missing module is reported during name resolution, because an extended module may have it as a nested module.
-    let text = own.map(translate).or_else(|| built_in(&name.text).map(plain))?;
+    let text = own.map(translate).or_else(|| community::library_module(&name.text).map(plain))?;
     let Some(source) = sources.add(text.source) else {
         out.push(error(format!("the modules are larger than {} MiB together", MAX_BYTES >> 20)));
         return None;
@@ -123,18 +127,8 @@ pub(super) fn not_found(name: &Name) -> Diagnostic {
         .suggest(&name.text, STANDARD_MODULES.iter().copied().chain(community::names()))
 }
 
-/// Returns the text of a built-in module. It is empty if the evaluator implements all of the module's operators.
-fn built_in(name: &str) -> Option<Source> {
-    if let Some((path, text)) = community::module(name) {
-        return Some(Source::new(path, text));
-    }
-    mpcal_eval::library::operators().find(|operator| operator.module == name)?;
-    let extends = if name == "Integers" { "EXTENDS Naturals\n" } else { "" };
-    Some(Source::new(format!("StandardModules/{name}.tla"), format!("---- MODULE {name} ----\n{extends}====\n")))
-}
-
 fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagnostics) -> File {
-    let (mut module, words) = syntax::parse_verbatim(source, out);
+    let VerbatimModule { mut module, words, strings } = verbatim::parse(source, out);
     if crate::front::root::translation_mark(source).is_some() {
         // This is a separate translation of the extended model, whose text already has an up-to-date translation.
         module.units.clear();
@@ -147,7 +141,7 @@ fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagno
     let mut instantiates = module.instantiates.clone();
     extends.retain(|name| !nested.contains(&name.text));
     instantiates.retain(|name| !nested.contains(&name.text));
-    File { module, words, extends, instantiates, is_built_in: false, has_algorithm }
+    File { module, words, strings, extends, instantiates, is_built_in: false, has_algorithm }
 }
 
 /// Adds the names of the modules nested in `module` to `nested`, and the names that any of them extends to `extends`.

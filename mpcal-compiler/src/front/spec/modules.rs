@@ -7,6 +7,7 @@ use std::collections::HashSet;
 
 use mpcal_eval::spec::{Definition, LocalId, NamedTerm, Parameter, Term, TermKind};
 
+use super::expr::LabelScope;
 use super::level::{self, Level};
 use super::load::Files;
 use super::program::{term, EntityId, EntityKind, Instance, InstanceId, Member, Module, ModuleId, Program};
@@ -34,6 +35,7 @@ pub(super) fn resolve(files: &Files, sources: &Sources, out: &mut Diagnostics) -
         scope: Vec::new(),
         lets: Vec::new(),
         old_value: None,
+        labels: LabelScope::default(),
         defining: Symbol::default(),
     };
     let root = resolver.file(0, files.list[0].module.name.as_ref()?)?;
@@ -67,6 +69,7 @@ pub(super) struct Resolver<'a> {
     pub lets: Vec<(LocalId, Definition)>,
     /// The meaning of `@`.
     pub old_value: Option<LocalId>,
+    pub labels: LabelScope,
     /// The name of the module-level definition that is being resolved.
     pub defining: Symbol,
 }
@@ -284,7 +287,11 @@ impl Resolver<'_> {
             Unit::Module(text) => {
                 let nested = self.module(text, Some(self.module), false);
                 let name = self.program.modules[nested].name;
-                self.program.modules[self.module].submodules.insert(name, nested);
+                let known = self.program.modules[self.module].submodules.insert(name, nested);
+                if let (Some(_), Some(name)) = (known, &text.name) {
+                    let message = format!("module `{}` is defined twice", name.text);
+                    self.report(Diagnostic::error("duplicate-name", name.span, message));
+                }
             }
             Unit::Assume(_) | Unit::Opaque => {}
         }
@@ -318,9 +325,17 @@ impl Resolver<'_> {
         } else if text.domain.is_some() {
             entity = Some(self.declare(name, span, Vec::new(), EntityKind::Pending, text.local));
         }
+        let is_recursive = entity.is_some();
         let definition = self.definition(name, text);
         let entity = entity.unwrap_or_else(|| self.declare(name, span, arities, EntityKind::Pending, text.local));
         self.complete(entity, definition);
+        if is_recursive && self.program.entity(entity).signature.primes_parameter() {
+            self.report(Diagnostic::error(
+                "level",
+                span,
+                format!("the recursive operator `{name}` primes a parameter"),
+            ));
+        }
     }
 
     /// Checks the levels in `definition`, and makes it the definition of `entity`.
@@ -339,7 +354,7 @@ impl Resolver<'_> {
     }
 
     fn statement(&mut self, statement: &ast::Statement) {
-        self.defining = Symbol::default();
+        (self.defining, self.labels) = Default::default();
         let body = match (&statement.body, &statement.name) {
             (Some(body), _) => self.expr(body),
             (None, Some(name)) => term(TermKind::Unsupported("cannot evaluate `ASSUME … PROVE …`".into()), name.span),

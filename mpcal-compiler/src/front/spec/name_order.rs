@@ -1,101 +1,123 @@
 //! TLC's order of strings, field names and model values.
 //!
-//! TLC interns every name and compares two names by the time at which each was first interned. It reads the strings and
-//! model values of the configuration first, and then every word and string of each module, in the order in which SANY
-//! parses the files.
+//! TLC interns every name, and compares two names by the time at which each was first interned. These come in order:
+//!
+//! 1. The strings and model values of the configuration.
+//! 2. The identifiers of each module, in the order in which SANY parses the files: the root module is first.
+//! 3. The string literals of each module, in the order in which SANY analyses the modules: the root module is last.
+//! 4. The field names of TLC's own records, such as those of `TLCGet("stats")`.
 
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::load::Files;
+use super::load::{File, Files};
 use crate::front::configuration::Configuration;
-use crate::syntax::ast::Name;
 
-/// The words of the modules that TLC ships, which differ from those of the built-in modules.
+/// The names in the modules that come with TLC, which differ from those in the built-in modules.
 ///
-/// Each line has four fields, separated by `|`: a module, the modules that it extends, the modules that it
-/// instantiates, and its words. The lines `<start>` and `<parser>` have the words that TLC interns before it reads the
-/// configuration and the root module.
-const LIBRARY: &str = include_str!("library_words.txt");
+/// Each line is a module's name followed by the fields of [`Field`], separated by `|`. The lines `<start>` and `<end>`
+/// have the names that TLC interns before and after the modules.
+const LIBRARY: &str = include_str!("library_names.txt");
+
+/// A field of a line of [`LIBRARY`], which lists names separated by spaces.
+#[derive(Clone, Copy)]
+enum Field {
+    Extends = 1,
+    Instantiates,
+    Words,
+    Strings,
+}
 
 /// Returns the names in the order in which TLC interns them, with duplicates.
 pub(super) fn names(files: &Files, configuration: &Configuration) -> Vec<Arc<str>> {
-    let mut order = ParseOrder {
-        files,
-        names: Vec::new(),
-        parsed: HashSet::new(),
-        extended: HashSet::new(),
-        instantiated: HashSet::new(),
-    };
-    order.parse("<start>");
-    order.names.extend(configuration.words.iter().map(|word| Arc::from(&**word)));
-    order.parse("<parser>");
+    let names = configuration.words.iter().map(|word| Arc::from(&**word)).collect();
+    let mut order = Interner { files, names, done: HashSet::new() };
+    order.add("<start>", Field::Words);
     if let Some(root) = &files.list[0].module.name {
         order.parse(&root.text);
         order.extend(&root.text);
         order.instantiate(&root.text);
+        order.analyse(&root.text);
     }
+    order.add("<end>", Field::Words);
     order.names
 }
 
-/// A simulation of SANY's loader, which reads all extended modules before the next instantiated one.
-struct ParseOrder<'f> {
-    files: &'f Files,
-    names: Vec<Arc<str>>,
-    parsed: HashSet<&'f str>,
-    /// The modules whose `EXTENDS` have been followed.
-    extended: HashSet<&'f str>,
-    /// The modules whose `INSTANCE` statements have been followed.
-    instantiated: HashSet<&'f str>,
+/// A step that SANY performs once for each module.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Step {
+    Parse,
+    Extend,
+    Instantiate,
+    Analyse,
 }
 
-impl<'f> ParseOrder<'f> {
-    /// Returns the field with the index `at` of the module's line in [`LIBRARY`], unless the user has such a module.
-    fn library(&self, module: &str, at: usize) -> Option<std::str::SplitWhitespace<'static>> {
-        if self.files.index.get(module).is_some_and(|at| !self.files.list[*at].is_built_in) {
-            return None;
-        }
-        let line = LIBRARY.lines().find(|line| line.strip_prefix(module).is_some_and(|rest| rest.starts_with('|')))?;
-        line.split('|').nth(at).map(str::split_whitespace)
+/// A simulation of SANY, which loads all extended modules before the next instantiated one.
+struct Interner<'f> {
+    files: &'f Files,
+    names: Vec<Arc<str>>,
+    done: HashSet<(Step, &'f str)>,
+}
+
+impl<'f> Interner<'f> {
+    fn file(&self, module: &str) -> Option<&'f File> {
+        self.files.index.get(module).map(|at| &self.files.list[*at])
     }
 
-    /// Returns the modules that `module` instantiates if `are_instances` is `true`, and otherwise those that it extends.
-    fn dependencies(&self, module: &str, are_instances: bool) -> Vec<&'f str> {
-        if let Some(names) = self.library(module, 1 + usize::from(are_instances)) {
-            return names.collect();
+    /// Returns one list of names of `module`, from the user's file if there is one.
+    fn list(&self, module: &str, field: Field) -> Vec<&'f str> {
+        let file = self.file(module);
+        if file.is_none_or(|file| file.is_built_in) {
+            let is_named = |line: &&str| line.strip_prefix(module).is_some_and(|rest| rest.starts_with('|'));
+            if let Some(line) = LIBRARY.lines().find(is_named) {
+                return line.split('|').nth(field as usize).unwrap_or_default().split_whitespace().collect();
+            }
         }
-        let Some(file) = self.files.index.get(module).map(|at| &self.files.list[*at]) else { return Vec::new() };
-        let names: &[Name] = if are_instances { &file.instantiates } else { &file.extends };
-        names.iter().map(|name| &*name.text).collect()
+        let Some(file) = file else { return Vec::new() };
+        match field {
+            Field::Extends => file.extends.iter().map(|name| &*name.text).collect(),
+            Field::Instantiates => file.instantiates.iter().map(|name| &*name.text).collect(),
+            Field::Words => file.words.iter().map(|word| &**word).collect(),
+            Field::Strings => file.strings.iter().map(|string| &**string).collect(),
+        }
+    }
+
+    fn add(&mut self, module: &str, field: Field) {
+        self.names.extend(self.list(module, field).into_iter().map(Arc::from));
     }
 
     fn parse(&mut self, module: &'f str) {
-        if !self.parsed.insert(module) {
-            return;
-        }
-        if let Some(words) = self.library(module, 3) {
-            self.names.extend(words.map(Arc::from));
-        } else if let Some(at) = self.files.index.get(module) {
-            self.names.extend(self.files.list[*at].words.iter().cloned());
+        if self.done.insert((Step::Parse, module)) {
+            self.add(module, Field::Words);
         }
     }
 
     fn extend(&mut self, module: &'f str) {
-        if self.extended.insert(module) {
-            let extended = self.dependencies(module, false);
+        if self.done.insert((Step::Extend, module)) {
+            let extended = self.list(module, Field::Extends);
             extended.iter().for_each(|next| self.parse(next));
             extended.iter().for_each(|next| self.extend(next));
         }
     }
 
     fn instantiate(&mut self, module: &'f str) {
-        if self.instantiated.insert(module) {
-            let instances = self.dependencies(module, true);
-            for next in &instances {
+        if self.done.insert((Step::Instantiate, module)) {
+            for next in self.list(module, Field::Instantiates) {
                 self.parse(next);
                 self.extend(next);
             }
-            self.dependencies(module, false).into_iter().chain(instances).for_each(|next| self.instantiate(next));
+            self.dependencies(module).into_iter().for_each(|next| self.instantiate(next));
         }
+    }
+
+    fn analyse(&mut self, module: &'f str) {
+        if self.done.insert((Step::Analyse, module)) {
+            self.dependencies(module).into_iter().for_each(|next| self.analyse(next));
+            self.add(module, Field::Strings);
+        }
+    }
+
+    fn dependencies(&self, module: &str) -> Vec<&'f str> {
+        [self.list(module, Field::Extends), self.list(module, Field::Instantiates)].concat()
     }
 }

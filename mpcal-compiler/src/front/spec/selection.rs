@@ -114,11 +114,15 @@ impl<'t> Cursor<'t> {
         if selector == ":" {
             return Some(Vec::new());
         }
-        if !matches!(&*selector, "(" | "@" | "<<" | ">>") && selector.parse::<usize>().is_err() {
-            return self.enter_definition(selector).or_else(|| self.enter_label(program, selector));
+        let is_name = !matches!(&*selector, "(" | "@" | "<<" | ">>") && selector.parse::<usize>().is_err();
+        if let Some(names) = is_name.then(|| self.enter_label(program, selector)).flatten() {
+            return Some(names);
         }
         while let (TermKind::Let(_, body), true) = (&self.term.kind, program.labels.contains_key(&self.term.location)) {
             self.term = body;
+        }
+        if is_name {
+            return self.enter_definition(selector);
         }
         if matches!(&*selector, "(" | "@") {
             let (names, body) = match &self.term.kind {
