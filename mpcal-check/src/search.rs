@@ -222,7 +222,10 @@ where
                     }
                     Verdict::Unmet(property, states(&worker, &first, &steps), back_to)
                 }
-                Err(failure) => Verdict::Violated(Some(failure), Vec::new()),
+                Err((failure, path)) => {
+                    let states = path.map(|(first, steps)| states(&worker, &first, &steps));
+                    Verdict::Violated(Some(failure), states.unwrap_or_default())
+                }
             }
         }
     };

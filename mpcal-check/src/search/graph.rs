@@ -50,6 +50,9 @@ struct EdgeLabel {
     patch: Vec<[u32; 2]>,
 }
 
+/// An initial state and the steps from it, each with the state that it leads to.
+pub(crate) type Path = (Vec<u32>, Vec<(Action, Vec<u32>)>);
+
 /// Converts an error in the initial states to a failure.
 pub(crate) fn initial_failure(error: EvalError) -> Failure {
     Failure::Evaluation("the initial state".into(), error)
@@ -174,6 +177,26 @@ impl Graph {
         self.row(edge.to).clone_into(buffer);
         patch.iter().for_each(|[at, value]| buffer[*at as usize] = *value);
         buffer
+    }
+
+    /// Returns the initial state and the steps by which `state` was discovered.
+    pub(crate) fn path_to(&self, worker: &mut impl Worker, mut state: u32) -> Result<Path, Failure> {
+        // A state is discovered from one with a lower index.
+        let mut parents = vec![None; state as usize + 1];
+        for (from, edge) in (0..state).flat_map(|from| self.steps(from).iter().map(move |edge| (from, *edge))) {
+            if let Some(parent) =
+                parents.get_mut(edge.to as usize).filter(|_| edge.to > from && edge.to >= self.initial)
+            {
+                parent.get_or_insert((from, edge));
+            }
+        }
+        let mut steps = Vec::new();
+        while let Some((from, edge)) = parents[state as usize] {
+            steps.push((self.action(worker, from, edge)?, self.row(state).to_vec()));
+            state = from;
+        }
+        steps.reverse();
+        Ok((self.row(state).to_vec(), steps))
     }
 
     /// Returns the fairness conditions whose action has an edge.

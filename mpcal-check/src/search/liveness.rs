@@ -90,7 +90,8 @@ pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -
     }
     let mut worker = system.worker().map_err(initial_failure)?;
     let checker = LivenessChecker::new(system, properties);
-    checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?.check(graph, &mut worker, &|| false)
+    let mut checker = checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?;
+    checker.check(graph, &mut worker, &|| false).map_err(|(failure, _)| failure)
 }
 
 /// The liveness properties of a system, prepared for checking. It can check a graph repeatedly while the graph grows.
@@ -132,21 +133,23 @@ impl LivenessChecker {
     }
 
     /// Returns a counterexample that passes only through expanded states of `graph`. Returns `Ok(None)` if there is
-    /// none, or as soon as `should_stop` returns `true`.
+    /// none, or as soon as `should_stop` returns `true`. A predicate's failure comes with the index of its state.
     fn check(
         &mut self,
         graph: &Graph,
         worker: &mut impl Worker,
         should_stop: &dyn Fn() -> bool,
-    ) -> Result<Option<Lasso>, Failure> {
+    ) -> Result<Option<Lasso>, (Failure, Option<u32>)> {
         let mut at = 0;
         let found = self.search(graph, worker, should_stop, &mut at);
         let name = || self.violations[at].0.clone();
         match found {
-            Ok(Some(behaviour)) => lasso(name(), &behaviour, graph, worker).map(Some),
+            Ok(Some(behaviour)) => {
+                lasso(name(), &behaviour, graph, worker).map(Some).map_err(|failure| (failure, None))
+            }
             Ok(None) | Err(Halt::Stopped) => Ok(None),
-            Err(Halt::Failed(failure)) => Err(failure),
-            Err(Halt::TooComplex) => Err(Failure::Evaluation(name(), too_complex("the formula"))),
+            Err(Halt::Failed(failure, state)) => Err((failure, Some(state))),
+            Err(Halt::TooComplex) => Err((Failure::Evaluation(name(), too_complex("the formula")), None)),
         }
     }
 

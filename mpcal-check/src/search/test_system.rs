@@ -23,6 +23,8 @@ pub(crate) struct TestSystem {
     pub(crate) view: fn(u32) -> u32,
     /// The value of a predicate on a step. A state predicate gets its state twice.
     pub(crate) holds: Arc<dyn Fn(usize, u32, u32) -> bool + Send + Sync>,
+    /// The state in which no predicate can be evaluated.
+    pub(crate) undefined: Option<u32>,
     pub(crate) assumptions: Vec<Formula>,
     /// For each fairness condition, `true` if it is strong. The action of condition `n` is the predicate `STEP + n`.
     pub(crate) fairness: Vec<bool>,
@@ -39,6 +41,7 @@ impl TestSystem {
             invariant: |_| true,
             view: |state| state,
             holds: Arc::new(|_, _, _| true),
+            undefined: None,
             assumptions: Vec::new(),
             fairness: Vec::new(),
             checks_on_discovery: false,
@@ -131,6 +134,9 @@ impl Worker for TestSystem {
     }
 
     fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+        if self.undefined == Some(state[0]) {
+            return Err(Failure::Evaluation("P".into(), EvalError("undefined".to_owned())));
+        }
         Ok((self.holds)(predicate, state[0], next[0]))
     }
 

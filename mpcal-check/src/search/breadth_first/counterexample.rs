@@ -11,12 +11,10 @@ use mpcal_values::EvalError;
 
 use super::{BreadthFirstSearch, Counterexample, FrontierPair};
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{Action, Failure, System, Worker};
+use crate::model::system::{Failure, System, Worker};
+use crate::search::graph::Path;
 use crate::search::Error;
 use crate::store::visited::VisitedEntry;
-
-/// An initial state and the steps from it, each with the state that it leads to.
-type ReplayedPath = (Vec<u32>, Vec<(Action, Vec<u32>)>);
 
 /// A state in which the search has found a violation or an error.
 pub(super) struct FailedState {
@@ -114,7 +112,7 @@ where
     /// the next fingerprint, and stops early if there is no such step.
     ///
     /// Returns `Ok(None)` if no initial state has the first fingerprint.
-    fn replay_path(&self, path: &[VisitedEntry], worker: &mut S::Worker) -> Result<Option<ReplayedPath>, EvalError> {
+    fn replay_path(&self, path: &[VisitedEntry], worker: &mut S::Worker) -> Result<Option<Path>, EvalError> {
         let is = |entry: &VisitedEntry, key| entry.is_same_state(VisitedEntry::new(key, None));
         let mut first = None;
         self.system.each_initial(&mut |state| {

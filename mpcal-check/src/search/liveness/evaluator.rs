@@ -12,8 +12,8 @@ use crate::search::graph::{Edge, Graph};
 pub(super) enum Halt {
     /// A limit was reached.
     Stopped,
-    /// A predicate cannot be evaluated.
-    Failed(Failure),
+    /// A predicate cannot be evaluated in the state with this index, or on a step from it.
+    Failed(Failure, u32),
     TooComplex,
 }
 
@@ -186,7 +186,7 @@ impl<'a, W: Worker> Evaluator<'a, W> {
             None if matches!(atom, Atom::Step(_)) => self.worker.holds_on_step(state, state, predicate),
             None => self.worker.holds(state, predicate),
         };
-        let value = value.map_err(Halt::Failed)?;
+        let value = value.map_err(|failure| Halt::Failed(failure, step.from))?;
         table.set(index, value);
         self.tick(WORK_PER_CALL)?;
         Ok(value)

@@ -10,6 +10,7 @@ use crate::model::expansion::ExpansionView;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Failure, StateVector, System};
 use crate::search::graph::builder::GraphBuilder;
+use crate::search::graph::Path;
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
 
 /// The number of states at which the first periodic check takes place.
@@ -17,6 +18,9 @@ const FIRST_CHECK: u64 = 100_000;
 /// The factor by which the graph grows between two periodic checks. Together they cost at most 4/3 of the final check,
 /// and much less if predicates dominate the cost, because their values are kept.
 const GROWTH: u64 = 4;
+
+/// A counterexample if there is one, or else a failure with the path to its state if that is known.
+type Outcome = Result<Option<Lasso>, (Failure, Option<Path>)>;
 
 /// The liveness properties of a running search, with the graph of the states that it has explored.
 pub(crate) struct LivenessMonitor<'s, S: System> {
@@ -28,7 +32,7 @@ pub(crate) struct LivenessMonitor<'s, S: System> {
     /// The number of distinct states at which the next periodic check is due.
     due: u64,
     /// The violation or the failure that has been found, if any.
-    outcome: Result<Option<Lasso>, Failure>,
+    outcome: Outcome,
 }
 
 impl<'s, S: System> LivenessMonitor<'s, S> {
@@ -68,7 +72,7 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         !matches!(self.outcome, Ok(None))
     }
 
-    pub(crate) fn into_outcome(self) -> Result<Option<Lasso>, Failure> {
+    pub(crate) fn into_outcome(self) -> Outcome {
         self.outcome
     }
 
@@ -103,14 +107,15 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         }
         let outcome = match explored {
             // Before the end, a failure is left to the search, which also finds its trace.
-            Err(failure) if is_final => Err(failure),
+            Err(failure) if is_final => Err((failure, None)),
             _ if is_stopped.get() => Ok(None),
             _ => checker.check(builder.graph(), worker, &|| should_stop(u32::MAX)),
         };
         if outcome.is_err() && deadline.is_abandoned(*system) {
             return false;
         }
-        self.outcome = outcome;
+        let mut path_to = |state| builder.graph().path_to(worker, state).ok();
+        self.outcome = outcome.map_err(|(failure, state)| (failure, state.and_then(&mut path_to)));
         !is_stopped.get()
     }
 }

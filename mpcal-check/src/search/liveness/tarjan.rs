@@ -65,7 +65,9 @@ impl Tarjan {
                 if let Some(edge) = frame.edges.next() {
                     let to = graph.edge(edge).to;
                     let known = times[to as usize];
-                    if known != CLOSED && evaluator.all_hold(formulas, filters, Step::along(frame.state, edge))? {
+                    // The filters are expensive, and most edges cannot change the result.
+                    let matters = known < frame.lowlink || to == frame.state;
+                    if matters && evaluator.all_hold(formulas, filters, Step::along(frame.state, edge))? {
                         frame.has_loop |= to == frame.state;
                         match known {
                             0 => entered = Some(to),

@@ -7,7 +7,7 @@ use fastrand::Rng;
 
 use super::{Formula, LivenessChecker, Property};
 use crate::search::test_system::{trace, TestSystem, STEP};
-use crate::{check, Error, Graph, Limits, Report, SearchOptions, Verdict};
+use crate::{check, Error, Graph, Limits, Report, SearchOptions, Strategy, Verdict};
 
 /// A behaviour as a list of steps, of which those from index `start` on repeat forever.
 struct Run<'r> {
@@ -195,4 +195,30 @@ fn actions_see_the_real_successor_under_a_view() {
     system.assumptions = vec![Formula::Holds(STEP).eventually().always()];
     run(&system, Formula::Holds(STEP + 1).always().eventually()).unwrap().expect_no_violation();
     assert_eq!(trace(&run(&system, (!Formula::Holds(STEP)).always().eventually()).unwrap()), [0, 1, 2, 0]);
+}
+
+#[test]
+fn an_evaluation_error_comes_with_a_trace() {
+    let report = run(&TestSystem { undefined: Some(3), ..ring(5) }, Formula::Holds(0).eventually().always()).unwrap();
+    assert!(matches!(report.verdict, Verdict::Violated(Some(_), _)), "{report}");
+    assert_eq!(trace(&report), [0, 1, 2, 3]);
+}
+
+/// The graph is recorded by one or several threads, or explored by the liveness checker after a depth-first search.
+#[test]
+fn every_way_to_build_the_graph_gives_the_same_verdict() {
+    const COUNT: u32 = 1000;
+    let mut system = TestSystem::new(|state| [state + 1, 2 * state + 1].into_iter().filter(|to| *to < COUNT).collect());
+    system.holds = Arc::new(|p, from, to| if p == STEP { from != to } else { from < COUNT - 1 });
+    system.assumptions = vec![fairness(0, false)];
+    let limits = Limits { deadlock: false, ..Limits::default() };
+    for (threads, way) in
+        [(1, Strategy::BreadthFirst), (3, Strategy::BreadthFirst), (1, Strategy::DepthFirst(u64::MAX))]
+    {
+        let system = TestSystem { initial_count: if threads > 1 { 600 } else { 1 }, ..system.clone() };
+        let options = SearchOptions { threads, way, limits, ..SearchOptions::default() };
+        let run = |formula| check(&system, &[property(formula)], &options, &|_| {}).unwrap();
+        run((!Formula::Holds(0)).eventually()).expect_no_violation();
+        assert_eq!(trace(&run(Formula::Holds(0).eventually().always())).last(), Some(&i64::from(COUNT - 1)));
+    }
 }
