@@ -395,8 +395,8 @@ where
         Ok(())
     }
 
-    /// Expands the `block` of states, in batches if that is slow, and adds their new successors to `next`. `from` is the
-    /// number of states that were dequeued before the block in the current level.
+    /// Expands the `block` of states, in batches if that is slow, and adds their new successors to `next`. `from` is
+    /// the number of states that were dequeued before the block in the current level.
     ///
     /// Returns the number of states that it has dealt with, which is less than the whole block if a limit was reached.
     fn explore_block(

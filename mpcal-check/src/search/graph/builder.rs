@@ -190,7 +190,8 @@ impl GraphBuilder {
         self.add_edges(states, view, |_| &[])
     }
 
-    /// Implements [`record`](Self::record). `fair` returns the fairness conditions of the transition with a given index.
+    /// Implements [`record`](Self::record). `fair` returns the fairness conditions of the transition with a given
+    /// index.
     fn add_edges<'f>(
         &mut self,
         states: &[&StateVector],

@@ -52,8 +52,8 @@ const NO_REGION: u32 = u32::MAX;
 pub(super) struct CycleFinder<'a, W> {
     pub(super) formulas: &'a mut Formulas,
     pub(super) evaluator: Evaluator<'a, W>,
-    /// The conjuncts of the acceptance condition that makes a cycle fair. A conjunct that rules out a state moves to the
-    /// front, because it is likely to rule out the next state too.
+    /// The conjuncts of the acceptance condition that makes a cycle fair. A conjunct that rules out a state moves to
+    /// the front, because it is likely to rule out the next state too.
     fairness: Vec<FormulaId>,
     /// The conjunct that most recently ruled out a component.
     last_refutation: FormulaId,

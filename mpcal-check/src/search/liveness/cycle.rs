@@ -44,8 +44,8 @@ impl<W: Worker> CycleFinder<'_, W> {
         Ok(cycle)
     }
 
-    /// Appends conditions to `required`, such that a cycle in `component` meets `clause` if each of them holds on one of
-    /// its steps. A tour of `component` must meet `clause`.
+    /// Appends conditions to `required`, such that a cycle in `component` meets `clause` if each of them holds on one
+    /// of its steps. A tour of `component` must meet `clause`.
     fn require(&mut self, clause: FormulaId, component: &Subgraph, required: &mut Vec<FormulaId>) -> Result<(), Halt> {
         match self.formulas.node(clause).clone() {
             Node::Temporal(Any, condition) => required.push(condition),
@@ -82,8 +82,8 @@ impl<W: Worker> CycleFinder<'_, W> {
         Ok(())
     }
 
-    /// Returns a shortest non-empty path from the state `from`, inside the marked `component`, whose last step satisfies
-    /// `is_goal`. The callback also receives the step's target. Such a path must exist.
+    /// Returns a shortest non-empty path from the state `from`, inside the marked `component`, whose last step
+    /// satisfies `is_goal`. The callback also receives the step's target. Such a path must exist.
     fn path(
         &mut self,
         component: &Subgraph,

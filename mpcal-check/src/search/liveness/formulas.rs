@@ -366,8 +366,8 @@ impl Formulas {
         all
     }
 
-    /// Returns `true` if the formula waits for something that has to happen only once, like `<>(P /\ []Q)`. A cycle that
-    /// satisfies it also leads to a simpler formula, so only that one needs a search for cycles.
+    /// Returns `true` if the formula waits for something that has to happen only once, like `<>(P /\ []Q)`. A cycle
+    /// that satisfies it also leads to a simpler formula, so only that one needs a search for cycles.
     pub(super) fn is_transient(&self, id: FormulaId) -> bool {
         let mut is_waiting = false;
         for part in self.operands(All, id).into_iter().filter(|part| !self.ignores_prefix(*part)) {

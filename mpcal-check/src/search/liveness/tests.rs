@@ -51,7 +51,8 @@ impl Run<'_> {
     }
 }
 
-/// Returns `true` if a lasso of at most five steps, which starts with `steps` and continues from `at`, refutes `formula`.
+/// Returns `true` if a lasso of at most five steps, which starts with `steps` and continues from `at`, refutes
+/// `formula`.
 fn has_short_refutation(system: &TestSystem, formula: &Formula, steps: &mut Vec<(u32, u32)>, at: u32) -> bool {
     (0..steps.len()).any(|start| steps[start].0 == at && Run { system, steps, start }.refutes(formula))
         || steps.len() < 5
