@@ -204,6 +204,9 @@ impl Specializer<'_> {
                     if let ExprKind::BuiltinRef(op) = a.kind {
                         self.eta_expand(a, op);
                     }
+                    if let ExprKind::CallBound(local, _) = a.kind {
+                        self.eta_expand_local(a, local);
+                    }
                 }
             }
             ExprKind::Index(f, i) => {
@@ -229,6 +232,16 @@ impl Specializer<'_> {
         let args = names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), a.span)).collect();
         let call = self.node(ExprKind::Builtin(op, args), a.span);
         a.kind = ExprKind::Lambda(names, Box::new(call));
+    }
+
+    /// Replaces the argument `a` with an equivalent `LAMBDA` if it passes the `LET` operator `local` without calling it.
+    fn eta_expand_local(&mut self, a: &mut Expr, local: BoundId) {
+        let arity = self.model.bound(local).arity;
+        if arity > 0 && matches!(&a.kind, ExprKind::CallBound(_, args) if args.is_empty()) {
+            let names: Vec<_> = (1..=arity).map(|n| self.model.new_bound(format!("item{n}"), a.span, 0)).collect();
+            let args = names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), a.span)).collect();
+            a.kind = ExprKind::Lambda(names, Box::new(self.node(ExprKind::CallBound(local, args), a.span)));
+        }
     }
 
     /// Rewrites a call of the higher-order operator `id` into a first-order call. The new callee is a copy of `id` in

@@ -171,6 +171,10 @@ impl PSyntax {
     /// Parses `keyword` and the statements after it as one block.
     fn branch<'a>(&mut self, start: Tokens<'a>, keyword: &'static str, braces: &'static str) -> Res<'a, Stmt> {
         let (i, _) = self.keyword(start, keyword, braces)?;
+        // As in `pcal.trans`, only the branches of an `if` may be empty.
+        if is_delimiter(i) && !matches!(keyword, "then" | "else") {
+            return i.fail("a statement");
+        }
         let (i, list) = self.statements(i)?;
         Ok((i, Stmt { label: None, kind: StmtKind::Block(list), span: start.span_to(i) }))
     }
@@ -179,8 +183,7 @@ impl PSyntax {
         match i.first().map_or("", |token| i.text(token)) {
             "if" => self.if_chain(i),
             "while" => {
-                let (i, condition) = expr(self.keyword(i, "while", "while (")?.0)?;
-                let (i, body) = self.branch(i, "do", ") {")?;
+                let (i, (condition, body)) = self.guarded(i, "while", "while", "do")?;
                 Ok((self.end(i, "while")?.0, StmtKind::While(condition, Box::new(body))))
             }
             "either" => {
@@ -217,19 +220,33 @@ impl PSyntax {
         Ok((self.end(i, "with")?.0, StmtKind::With(bindings, Box::new(body))))
     }
 
-    /// Parses `if c then …` or `elsif c then …`.
-    fn guarded<'a>(&mut self, i: Tokens<'a>) -> Res<'a, (Expr, Stmt)> {
-        let (keyword, braces) = if i.is_word("if") { ("if", "if (") } else { ("elsif", "} else if (") };
-        let (i, condition) = expr(self.keyword(i, keyword, braces)?.0)?;
-        let (i, then) = self.branch(i, "then", ") {")?;
-        Ok((i, (condition, then)))
+    /// Parses a condition between `keyword` and `opener`, and the statements after it, as in `while c do …`. In
+    /// C-syntax, `keyword` is written as `braces`.
+    fn guarded<'a>(
+        &mut self,
+        i: Tokens<'a>,
+        keyword: &'static str,
+        braces: &'static str,
+        opener: &'static str,
+    ) -> Res<'a, (Expr, Stmt)> {
+        let (start, span) = self.keyword(i, keyword, braces)?;
+        let (i, condition) = expr(start)?;
+        let needs_parentheses = !is_parenthesized(&start.all()[..start.all().len() - i.all().len()]);
+        if needs_parentheses {
+            self.insert_after(span, " (");
+        }
+        let (i, body) = self.branch(i, opener, if needs_parentheses { ") {" } else { "{" })?;
+        Ok((i, (condition, body)))
     }
 
     /// Parses an `if` statement. A chain of `elsif` is parsed in a loop, so it does not count as nesting.
     fn if_chain<'a>(&mut self, start: Tokens<'a>) -> Res<'a, StmtKind> {
         let (mut i, mut arms, mut height) = (start, Vec::new(), 0);
         while arms.is_empty() || i.is_word("elsif") {
-            let (read, inside) = measure_height(i, |i| self.guarded(i));
+            let (read, inside) = measure_height(i, |i| match i.is_word("if") {
+                true => self.guarded(i, "if", "if", "then"),
+                false => self.guarded(i, "elsif", "} else if", "then"),
+            });
             let (rest, arm) = read?;
             height = height.max(inside + arms.len() as u16);
             arms.push((i, arm));
@@ -250,6 +267,16 @@ impl PSyntax {
         });
         statement.map_or_else(|| start.fail("if"), |statement| Ok((rest, statement.kind)))
     }
+}
+
+/// Returns `true` if `tokens` are an expression in one pair of parentheses.
+fn is_parenthesized(tokens: &[Token]) -> bool {
+    let mut depth = 0;
+    let closed = tokens.iter().position(|token| {
+        depth += i32::from(token.kind == TokenKind::Symbol("(")) - i32::from(token.kind == TokenKind::Symbol(")"));
+        depth == 0
+    });
+    closed.is_some_and(|at| at > 0 && at + 1 == tokens.len())
 }
 
 fn is_delimiter(i: Tokens<'_>) -> bool {

@@ -193,7 +193,9 @@ impl Translation<'_> {
                     && spelling.text(left) == spelling.name(&variable.name.text)
                     && (is_value(right) || entry.is_some_and(is_value))
             });
-            require(is_same, variable.name.span, || "the translation does not initialize this variable so".into())?;
+            require(is_same, variable.name.span, || {
+                "the translation has no such variable, or another initial value".into()
+            })?;
         }
         let count = self.variables().filter(|name| *name != "pc" && *name != "stack").count();
         let expected = declared.iter().filter(|(v, _)| v.name.text != "pc" && v.name.text != "stack").count();
@@ -206,7 +208,9 @@ impl Translation<'_> {
         for definition in definitions(&block.definitions) {
             let text = self.spelling.definition(definition);
             let is_same = self.named(&definition.name.text).any(|found| self.spelling.definition(found) == text);
-            require(is_same, definition.name.span, || "the translation does not define this operator so".into())?;
+            require(is_same, definition.name.span, || {
+                "the translation has no such operator, or another definition".into()
+            })?;
         }
         let mut copied = definitions(self.units).map(|d| d.name.text).take_while(|name| *name != "vars");
         let removed = copied.find(|name| definitions(&block.definitions).all(|d| d.name.text != *name));
@@ -236,7 +240,7 @@ impl Translation<'_> {
                 (false, _) => (&**owner, Effect::without_jumps(effects)),
             };
             let is_same = self.named(action).any(|found| spelling.settle(spelling.effects(&found.body)) == expected);
-            require(is_same, *span, || format!("the step `{}` is different or missing there", label.text))?;
+            require(is_same, *span, || format!("the translation has no step `{}`, or a different one", label.text))?;
         }
         // The action of a label starts with `pc[…] = "label"`.
         let is_action = |d: &&Definition| {
@@ -268,8 +272,9 @@ impl Translation<'_> {
             let is_found =
                 found.iter().any(|(s, n)| *s == is_strong && self.spelling.name(n) == self.spelling.name(name));
             let is_tolerated = is_found && (!is_exact || self.spelling.is_ambiguous(name));
-            require(is_declared == is_found || is_tolerated, span, || {
-                "the translation gives this another fairness".into()
+            require(is_declared == is_found || is_tolerated, span, || match is_found {
+                true => "the translation has fairness that neither this nor `PlusCal options (…)` declares".into(),
+                false => "the translation lacks this fairness".into(),
             })
         };
         check("Next", block.name.span, block.is_fair(), false)?;

@@ -56,6 +56,7 @@ fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
                 if rest.is_symbol(";")
                     || rest.is_symbol("}")
                     || matches!(s.kind, StmtKind::Block(_))
+                    || rest.is_symbol("{") && is_keyword_statement(&s)
                     || ends_in_block(&s) =>
             {
                 list.push(s);
@@ -84,6 +85,12 @@ pub(super) const KEYWORDS: &[&str] =
 /// Returns the first token of the next statement, skipping the statement's label if it has one.
 fn keyword(i: Tokens<'_>) -> Option<Token> {
     label(i).map_or(i, |(rest, _)| rest).first()
+}
+
+/// Returns `true` for a statement that needs no semicolon before a `{`. `pcal.trans` allows this after a macro call
+/// too, but `whle (c) { … }` is more likely to be a typo.
+fn is_keyword_statement(s: &Stmt) -> bool {
+    matches!(s.kind, StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..))
 }
 
 /// Returns `true` if the statement ends in a `}`, after which the semicolon is optional.

@@ -185,6 +185,7 @@ fn with_markers(source: &Source, block: Span, original: Dialect) -> String {
         return source.text.clone();
     }
     let (before, after) = source.text.split_at(source.range(block).end);
+    let after = after.trim_start_matches([' ', '\t']);
     let after = after.strip_prefix(';').filter(|_| original == Dialect::PSyntax).unwrap_or(after);
     let newline = newline(source);
     let rest = after.trim_start_matches([' ', '\t']);

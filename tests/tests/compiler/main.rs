@@ -1,6 +1,7 @@
 //! Integration tests of the compiler and its command line: diagnostics, the formatter, and the PlusCal, TLA+ and Rust
 //! back ends.
 
+mod algorithms;
 mod build_script;
 mod command;
 mod comments;

@@ -11,12 +11,13 @@ use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Mutex;
 
+use mpcal_compiler::{convert, Source};
 use mpcal_tests::checkers::Checkers;
 use mpcal_tests::scratch::Scratch;
 use mpcal_tests::twice::{TranslationComparison, Verdict};
 use mpcal_tests::{corpus_seconds, Tools};
 
-/// A published module that contains a PlusCal algorithm in C-syntax.
+/// A published module that contains a PlusCal algorithm.
 struct PublishedAlgorithm {
     path: PathBuf,
     /// The module's text with the algorithm converted to an MPCal block.
@@ -24,7 +25,7 @@ struct PublishedAlgorithm {
 }
 
 /// Appends every module below `directory` to `found`.
-fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
+pub(crate) fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().map(|e| e.path()).collect();
     entries.sort();
     for path in entries {
@@ -34,73 +35,6 @@ fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
             found.push(path);
         }
     }
-}
-
-/// Converts a module's algorithm to an MPCal block: replaces `--algorithm` with `--mpcal` and adds translation markers.
-/// Returns `None` if the module has no algorithm in C-syntax.
-fn as_block(text: &str) -> Option<String> {
-    let (start, fair) = match text.find("--fair algorithm") {
-        Some(at) => (at, true),
-        None => (text.find("--algorithm")?, false),
-    };
-    // An algorithm after the end of the module cannot see the module's names.
-    if text[..start].contains("\n====") {
-        return None;
-    }
-    let header = if fair { "--fair algorithm" } else { "--algorithm" };
-    let name = text[start + header.len()..].trim_start();
-    let brace = name.find(|c: char| !(c.is_alphanumeric() || c == '_'))?;
-    if !name[brace..].trim_start().starts_with('{') {
-        return None;
-    }
-    let body = text.len() - name[brace..].trim_start().len();
-    let end = body + length_of_block(&text[body..])?;
-    let ours = if fair { "--mpcal fair" } else { "--mpcal" };
-    Some(format!(
-        "{}{ours} {}\n\n\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION\n{}",
-        &text[..start],
-        &text[text.len() - name.len()..end],
-        &text[end..]
-    ))
-}
-
-/// Returns the length of the `{ … }` at the start of `text`, ignoring braces in strings and comments.
-fn length_of_block(text: &str) -> Option<usize> {
-    let (mut at, mut depth, mut comments) = (0, 0usize, 0usize);
-    while at < text.len() {
-        let rest = &text[at..];
-        let step = if rest.starts_with("(*") {
-            comments += 1;
-            2
-        } else if rest.starts_with("*)") && comments > 0 {
-            comments -= 1;
-            2
-        } else if comments > 0 {
-            rest.chars().next()?.len_utf8()
-        } else if rest.starts_with("\\*") {
-            rest.find('\n').unwrap_or(rest.len())
-        } else if let Some(inside) = rest.strip_prefix('"') {
-            let mut escaped = false;
-            let closes = |c: char| {
-                let closes = c == '"' && !escaped;
-                escaped = c == '\\' && !escaped;
-                closes
-            };
-            inside.find(closes)? + 2
-        } else {
-            let c = rest.chars().next()?;
-            depth += usize::from(c == '{');
-            if c == '}' {
-                depth = depth.checked_sub(1)?;
-                if depth == 0 {
-                    return Some(at + 1);
-                }
-            }
-            c.len_utf8()
-        };
-        at += step;
-    }
-    None
 }
 
 /// Finds the configurations next to `path` that check its module, or a module that extends or instantiates it. Returns
@@ -182,9 +116,12 @@ fn published() -> Vec<PublishedAlgorithm> {
     let directories = std::env::var_os("PUBLIC_PLUSCAL").expect("this test needs PUBLIC_PLUSCAL: see tests/README.md");
     let mut paths = Vec::new();
     std::env::split_paths(&directories).for_each(|d| modules(&d, &mut paths));
-    let read = |path| Some(PublishedAlgorithm { block: as_block(&fs::read_to_string(&path).ok()?)?, path });
+    let read = |path: PathBuf| {
+        let source = Source::new(path.display().to_string(), fs::read_to_string(&path).ok()?);
+        Some(PublishedAlgorithm { block: convert(&source).ok()?, path })
+    };
     let published: Vec<_> = paths.into_iter().filter_map(read).collect();
-    assert!(!published.is_empty(), "PUBLIC_PLUSCAL has no algorithm in C-syntax: {}", directories.display());
+    assert!(!published.is_empty(), "PUBLIC_PLUSCAL has no algorithm: {}", directories.display());
     published
 }
 
@@ -368,7 +305,8 @@ fn published_algorithms_compile_to_rust() {
     assert!(unexpected.is_empty(), "{unexpected}");
 }
 
-fn mpcal(directory: &Path, arguments: &[&str]) -> (bool, String) {
+/// Runs the command with `TLA_LIBRARY` on its search path. Returns `true` if it succeeded, and its output.
+pub(crate) fn mpcal(directory: &Path, arguments: &[&str]) -> (bool, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     command.args(arguments).current_dir(directory);
     for library in std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths) {

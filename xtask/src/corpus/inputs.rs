@@ -20,7 +20,7 @@ const OVERRIDES: &str = "COMMUNITY_MODULES_JAR";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 9] = [
+const PATHS: [(&str, &str, &str); 10] = [
     ("PGO_CHECKOUT", "pgo", "clone https://github.com/DistCompiler/pgo"),
     ("PORCUPINE_CHECKOUT", "porcupine", "clone https://github.com/anishathalye/porcupine"),
     ("PUBLIC_PLUSCAL", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
@@ -31,6 +31,7 @@ const PATHS: [(&str, &str, &str); 9] = [
         "tlaplus/tlatools/org.lamport.tlatools/test/tla2sany/corpus",
         "clone https://github.com/tlaplus/tlaplus",
     ),
+    ("PLUSCAL_TESTS", "tlaplus/tlatools/org.lamport.tlatools/test-model", "clone https://github.com/tlaplus/tlaplus"),
     ("COMMUNITY_MODULES", "CommunityModules/modules", "clone https://github.com/tlaplus/CommunityModules"),
     (OVERRIDES, "CommunityModules-deps.jar", "download it from https://github.com/tlaplus/CommunityModules/releases"),
     (RECENT_JAR, "tla2tools.jar", "download the newest from https://github.com/tlaplus/tlaplus/releases"),
