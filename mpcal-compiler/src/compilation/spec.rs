@@ -1,5 +1,8 @@
 //! The driver of the front end for plain TLA+: [`SpecCompilation`].
 
+#[cfg(test)]
+mod tests;
+
 use mpcal_eval::spec::Spec;
 
 use super::{Compilation, Options};

@@ -212,11 +212,15 @@ impl<'p> Instantiator<'p> {
         let program = self.program;
         // An instance may substitute a constant, so its override applies only in the root context.
         let replacement = self.overrides.replacement(program, entity).filter(|_| !program.is_declaration(entity));
-        let mut entity = replacement.unwrap_or(entity);
-        if replacement.is_some() {
-            // A replacement does not take the parameters of the instances through which the use leads.
-            call.arguments.drain(..call.arguments.len().saturating_sub(program.entity(entity).parameters.len()));
-        }
+        let Some(replacement) = replacement else { return self.follow(entity, call) };
+        // A replacement does not take the parameters of the instances through which the use leads.
+        call.arguments.drain(..call.arguments.len().saturating_sub(program.entity(replacement).parameters.len()));
+        self.follow(replacement, call)
+    }
+
+    /// Returns the meaning of a use of `entity` itself. As in TLC, a replacement is not overridden again.
+    fn follow(&mut self, mut entity: EntityId, mut call: Use) -> TermKind {
+        let program = self.program;
         loop {
             let found = program.entity(entity);
             self.trim(&mut call, found.module);
@@ -265,7 +269,7 @@ impl<'p> Instantiator<'p> {
         }
         let constant = program.modules[self.root].names.get(&name);
         match constant.and_then(|member| self.overrides.replacement(program, member.entity)) {
-            Some(replacement) => self.reference(replacement, call),
+            Some(replacement) => self.follow(replacement, call),
             None => TermKind::Unsupported(format!("the constant `{name}` has no value").into()),
         }
     }

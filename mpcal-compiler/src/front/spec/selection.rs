@@ -40,6 +40,7 @@ impl Resolver<'_> {
             return Some(self.invalid(error));
         };
         let (mut cursor, mut parameters) = (Cursor { term: &whole.body, lets: Vec::new() }, whole.parameters.clone());
+        let of_instances = self.parameters_of(target).len() - parameters.len();
         let mut rest = selectors.iter();
         while let Some((selector, given)) = rest.next() {
             if matches!(cursor.term.kind, TermKind::Unsupported(_)) {
@@ -52,7 +53,7 @@ impl Resolver<'_> {
                 return Some(self.invalid(Diagnostic::error("unknown-name", selector.span, message)));
             };
             if arity == 0 || !given.is_empty() {
-                let missing = passed.iter().filter(|_| arguments.len() == parameters.len());
+                let missing = passed.iter().filter(|_| arguments.len() == of_instances + parameters.len());
                 let arities: Vec<_> = missing.map(|parameter| parameter.arity).collect();
                 self.arguments(selector, &arities, &given.iter().collect::<Vec<_>>(), &mut arguments)?;
             }
