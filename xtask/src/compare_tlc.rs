@@ -18,19 +18,19 @@ use crate::repository::{cargo, command, entries, root, run};
 use crate::tools;
 
 /// A benchmark case: a model and a limit on the number of states to explore.
-struct Case {
+pub(crate) struct Case {
     /// The name of the case. The prefix `pgo-` means that the model is in a checkout of PGo.
-    name: &'static str,
+    pub(crate) name: &'static str,
     module: &'static str,
     /// A text replacement, `(from, to)`, that is applied to the model's configuration.
     change: (&'static str, &'static str),
-    max_states: u64,
+    pub(crate) max_states: u64,
 }
 
 const COMMIT: &str = "tests/fixtures/checked/commit.tla";
 
 #[rustfmt::skip]
-const CASES: [Case; 7] = [
+pub(crate) const CASES: [Case; 7] = [
     Case { name: "commit-8", module: COMMIT, change: ("Count = 4", "Count = 8"), max_states: u64::MAX },
     Case { name: "commit-9", module: COMMIT, change: ("Count = 4", "Count = 9"), max_states: u64::MAX },
     Case { name: "raftkv", module: "raftkv/raftkv.tla", change: ("", ""), max_states: u64::MAX },
@@ -86,10 +86,11 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
         "| model | TLC | interpreted | ratio | compiled | ratio | distinct | one thread | speed-up | machine | bytes |"
     );
     println!("{}|", "| --- ".repeat(11));
+    let pgo = env::var_os("PGO_CHECKOUT").map(PathBuf::from);
     for case in
         CASES.iter().filter(|case| arguments.only.is_empty() || arguments.only.iter().any(|only| only == case.name))
     {
-        let Some(model) = case.prepare()? else {
+        let Some(model) = case.prepare(pgo.as_deref(), &root().join("target/compare-tlc"))? else {
             eprintln!("PGO_CHECKOUT is not set, so {} is skipped", case.name);
             continue;
         };
@@ -136,18 +137,19 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-fn median<T>(mut all: Vec<T>, by: impl Fn(&T) -> f64) -> T {
+/// Returns the item with the median key. `all` must not be empty.
+pub(crate) fn median<T>(mut all: Vec<T>, by: impl Fn(&T) -> f64) -> T {
     all.sort_by(|a, b| by(a).total_cmp(&by(b)));
     all.swap_remove(all.len() / 2)
 }
 
 impl Case {
-    /// Copies the model and its adjusted configuration into `target`, and returns the path of the copy. Returns `None`
-    /// if the model needs `PGO_CHECKOUT` and that variable is not set.
-    fn prepare(&self) -> Result<Option<PathBuf>> {
-        let checkout = if self.name.starts_with("pgo-") { env::var_os("PGO_CHECKOUT") } else { Some(root().into()) };
+    /// Copies the model and its adjusted configuration below `parent`, and returns the path of the copy. Returns `None`
+    /// if the model is PGo's and `pgo` names no checkout.
+    pub(crate) fn prepare(&self, pgo: Option<&Path>, parent: &Path) -> Result<Option<PathBuf>> {
+        let checkout = if self.name.starts_with("pgo-") { pgo } else { Some(root()) };
         let Some(source) = checkout.map(|checkout| root().join(checkout).join(self.module)) else { return Ok(None) };
-        let directory = root().join("target/compare-tlc").join(self.name);
+        let directory = parent.join(self.name);
         let copy = |path: &Path| directory.join(path.file_name().unwrap_or_default());
         fs::create_dir_all(&directory)?;
         for module in

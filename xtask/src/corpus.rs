@@ -1,10 +1,11 @@
 //! `cargo xtask corpus`: runs the tests that need external checkouts or programs, which `cargo test` reports as
-//! ignored.
+//! ignored. The steps in [`targets`], which compare the model checker with TLC, run only if they are named.
 //!
 //! A test is included if it is marked `#[ignore = "needs X and Y: cargo xtask
 //! corpus"]`, where X and Y are listed in [`inputs`].
 
 mod inputs;
+mod targets;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -14,9 +15,11 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
+use clap::ValueEnum;
 use serde_json::Value;
 
 use self::inputs::Inputs;
+use self::targets::Step;
 use crate::repository::{cargo, entries, root};
 
 /// The interval between progress reports on the running tests.
@@ -25,7 +28,10 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 /// The arguments of `cargo xtask corpus`.
 #[derive(clap::Args)]
 pub(crate) struct Corpus {
-    /// Run only the tests whose function name contains one of these strings
+    /// Run only these steps, and the tests whose function name contains one of the other strings
+    ///
+    /// The steps are examples, tlc-tests, mutations, speed, large, etcd-trace and own-models. They compare the model
+    /// checker with TLC, can take hours, and run only if they are named.
     #[arg(value_name = "FILTER")]
     filters: Vec<String>,
     /// The directory that contains the checkouts; the environment variables that the tests read take precedence
@@ -34,9 +40,11 @@ pub(crate) struct Corpus {
     /// The time limit for TLC on each published model; models that take longer are not compared
     #[arg(long, default_value_t = 5)]
     seconds: u32,
-    /// The number of tests that run at once
+    /// The number of tests or models that run at once; the steps that measure time run one model at a time
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: u16,
+    #[command(flatten)]
+    options: targets::Options,
 }
 
 /// A map from the name of each corpus test function to the inputs that it needs.
@@ -57,16 +65,34 @@ struct RunningTest {
 }
 
 impl Corpus {
-    /// Checks the inputs, builds the tests and runs them.
+    /// Runs the selected tests, and then the selected steps.
     pub(crate) fn run(&self) -> Result<()> {
+        let (mut steps, mut filters) = (Vec::new(), Vec::new());
+        for word in &self.filters {
+            match Step::from_str(word, false) {
+                Ok(step) => steps.push(step),
+                Err(_) => filters.push(word.as_str()),
+            }
+        }
+        if steps.is_empty() || !filters.is_empty() {
+            self.run_tests(&filters)?;
+        }
+        if steps.is_empty() {
+            return Ok(());
+        }
+        targets::run(&steps, &self.options, &self.checkouts, self.jobs.into())
+    }
+
+    /// Checks the inputs, builds the tests that match `filters` and runs them.
+    fn run_tests(&self, filters: &[&str]) -> Result<()> {
         let mut marked = CorpusTests::new();
         for directory in
             entries("")?.iter().filter(|path| path.join("Cargo.toml").is_file() || path.ends_with("examples"))
         {
             find_marked(directory, &mut marked)?;
         }
-        marked.retain(|name, _| self.filters.is_empty() || self.filters.iter().any(|filter| name.contains(filter)));
-        ensure!(!marked.is_empty(), "no corpus test matches {:?}", self.filters);
+        marked.retain(|name, _| filters.is_empty() || filters.iter().any(|filter| name.contains(filter)));
+        ensure!(!marked.is_empty(), "no corpus test matches {filters:?}");
         let inputs = Inputs::find(&self.checkouts, marked.values().flatten())?;
         let mut tests = build(&marked, &inputs)?;
         for test in &mut tests {

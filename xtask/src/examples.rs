@@ -108,7 +108,7 @@ fn code_lines(directory: &Path) -> Result<usize> {
 /// If the model is the only one in its directory (`is_only`), every `.cfg` file there belongs to it; otherwise only the
 /// file with the model's name does. `trace.cfg` is excluded: it is for `trace check` and does not bound the state
 /// space.
-fn configurations(model: &Path, is_only: bool) -> Result<Vec<PathBuf>> {
+pub(crate) fn configurations(model: &Path, is_only: bool) -> Result<Vec<PathBuf>> {
     let mut configs = entries(model.parent().context("a file is in a directory")?)?;
     configs.retain(|path| path.extension().is_some_and(|extension| extension == "cfg"));
     configs.retain(|path| !path.ends_with("trace.cfg"));

@@ -56,6 +56,8 @@ enum Task {
     /// First checks that every checkout, jar and program is available, and otherwise fails with a list of the missing
     /// inputs and where to get them. No checkout is downloaded. The tests are built as `cargo test --workspace` builds
     /// them.
+    ///
+    /// Named steps, such as `cargo xtask corpus examples`, compare the model checker with TLC on public models instead.
     Corpus(corpus::Corpus),
     /// Measure the size and model-checking time of the examples, and write the results into docs/examples.md
     ///

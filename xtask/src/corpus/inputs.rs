@@ -13,15 +13,25 @@ use crate::tools;
 
 /// The environment variable that names a TLC jar recent enough to load the Java overrides of the CommunityModules. TLC
 /// 2.15, which the other tests use, cannot load them.
-const RECENT_JAR: &str = "RECENT_TLA2TOOLS_JAR";
-const OVERRIDES: &str = "COMMUNITY_MODULES_JAR";
+pub(super) const RECENT_JAR: &str = "RECENT_TLA2TOOLS_JAR";
+pub(super) const OVERRIDES: &str = "COMMUNITY_MODULES_JAR";
+pub(super) const COMMUNITY: &str = "COMMUNITY_MODULES";
+pub(super) const EXAMPLES: &str = "EXAMPLES_CHECKOUT";
+pub(super) const PGO: &str = "PGO_CHECKOUT";
+pub(super) const RAFT: &str = "RAFT_CHECKOUT";
+pub(super) const TLAPLUS: &str = "TLAPLUS_CHECKOUT";
+pub(super) const TLA_MC: &str = "TLA_MC";
 
 /// The environment variable that lists the directories in which published models find the modules that they extend.
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 10] = [
-    ("PGO_CHECKOUT", "pgo", "clone https://github.com/DistCompiler/pgo"),
+const PATHS: [(&str, &str, &str); 14] = [
+    (EXAMPLES, "Examples", "clone https://github.com/tlaplus/Examples"),
+    (TLAPLUS, "tlaplus", "clone https://github.com/tlaplus/tlaplus"),
+    (RAFT, "raft", "clone https://github.com/etcd-io/raft"),
+    (TLA_MC, "tla-mc/bin/tla-mc", "run `cargo install tla-mc --root tla-mc` in the directory of the checkouts"),
+    (PGO, "pgo", "clone https://github.com/DistCompiler/pgo"),
     ("PORCUPINE_CHECKOUT", "porcupine", "clone https://github.com/anishathalye/porcupine"),
     ("PUBLIC_PLUSCAL", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
     (LIBRARY, "tlapm/library", "clone https://github.com/tlaplus/tlapm"),
@@ -32,7 +42,7 @@ const PATHS: [(&str, &str, &str); 10] = [
         "clone https://github.com/tlaplus/tlaplus",
     ),
     ("PLUSCAL_TESTS", "tlaplus/tlatools/org.lamport.tlatools/test-model", "clone https://github.com/tlaplus/tlaplus"),
-    ("COMMUNITY_MODULES", "CommunityModules/modules", "clone https://github.com/tlaplus/CommunityModules"),
+    (COMMUNITY, "CommunityModules/modules", "clone https://github.com/tlaplus/CommunityModules"),
     (OVERRIDES, "CommunityModules-deps.jar", "download it from https://github.com/tlaplus/CommunityModules/releases"),
     (RECENT_JAR, "tla2tools.jar", "download the newest from https://github.com/tlaplus/tlaplus/releases"),
 ];
@@ -46,6 +56,44 @@ pub(super) fn is_known(name: &str) -> bool {
     PATHS.iter().any(|(variable, ..)| *variable == name) || PROGRAMS.iter().any(|(program, _)| *program == name)
 }
 
+/// Returns the absolute paths of the named file inputs, and checks that Java and the named programs are installed.
+///
+/// # Errors
+/// Returns `Err` if any input is missing. The error lists every missing input and how to obtain it.
+pub(super) fn locate<'a>(
+    checkouts: &Path,
+    names: impl Iterator<Item = &'a str>,
+) -> Result<BTreeMap<&'static str, OsString>> {
+    let mut names: BTreeSet<&str> = names.chain(["java"]).collect();
+    if names.contains(OVERRIDES) {
+        names.insert(RECENT_JAR);
+    }
+    let unknown = names.iter().filter(|name| !is_known(name));
+    let mut missing: Vec<_> = unknown.map(|name| format!("{name}: add it to xtask/src/corpus/inputs.rs")).collect();
+    let mut variables = BTreeMap::new();
+    for (variable, default, source) in PATHS.into_iter().filter(|(variable, ..)| names.contains(variable)) {
+        let given = env::var_os(variable).unwrap_or_else(|| checkouts.join(default).into());
+        // Tests run in the directories of their crates.
+        let paths = env::split_paths(&given).map(path::absolute).collect::<Result<Vec<_>, _>>()?;
+        for path in paths.iter().filter(|path| !path.exists()) {
+            missing.push(format!("{variable}: {} does not exist; {source}", path.display()));
+        }
+        variables.insert(variable, env::join_paths(paths)?);
+    }
+    for (program, package) in PROGRAMS.into_iter().filter(|(program, _)| names.contains(program)) {
+        if Command::new(program).arg("--version").output().is_err() {
+            missing.push(format!("{program}: not found on the PATH; on Debian, install {package}"));
+        }
+    }
+    ensure!(
+        missing.is_empty(),
+        "the corpus is incomplete:\n  {}\nPut the checkouts into {}, or use --checkouts or these variables.",
+        missing.join("\n  "),
+        checkouts.display()
+    );
+    Ok(variables)
+}
+
 /// The resolved paths of the inputs that the selected corpus tests need.
 pub(super) struct Inputs {
     jar: PathBuf,
@@ -56,35 +104,9 @@ impl Inputs {
     /// Locates the named inputs and the TLC jar.
     ///
     /// # Errors
-    /// Returns `Err` if any input is missing. The error lists every missing input and how to obtain it.
+    /// Returns `Err` if any input is missing, as [`locate`] does.
     pub(super) fn find<'a>(checkouts: &Path, names: impl Iterator<Item = &'a String>) -> Result<Self> {
-        let mut names: BTreeSet<&str> = names.map(String::as_str).chain(["java"]).collect();
-        if names.contains(OVERRIDES) {
-            names.insert(RECENT_JAR);
-        }
-        let unknown = names.iter().filter(|name| !is_known(name));
-        let mut missing: Vec<_> = unknown.map(|name| format!("{name}: add it to xtask/src/corpus/inputs.rs")).collect();
-        let mut variables = BTreeMap::new();
-        for (variable, default, source) in PATHS.into_iter().filter(|(variable, ..)| names.contains(variable)) {
-            let given = env::var_os(variable).unwrap_or_else(|| checkouts.join(default).into());
-            // Tests run in the directories of their crates.
-            let paths = env::split_paths(&given).map(path::absolute).collect::<Result<Vec<_>, _>>()?;
-            for path in paths.iter().filter(|path| !path.exists()) {
-                missing.push(format!("{variable}: {} does not exist; {source}", path.display()));
-            }
-            variables.insert(variable, env::join_paths(paths)?);
-        }
-        for (program, package) in PROGRAMS.into_iter().filter(|(program, _)| names.contains(program)) {
-            if Command::new(program).arg("--version").output().is_err() {
-                missing.push(format!("{program}: not found on the PATH; on Debian, install {package}"));
-            }
-        }
-        ensure!(
-            missing.is_empty(),
-            "the corpus is incomplete:\n  {}\nPut the checkouts into {}, or use --checkouts or these variables.",
-            missing.join("\n  "),
-            checkouts.display()
-        );
+        let variables = locate(checkouts, names.map(String::as_str))?;
         let jar = tools::jar()?;
         ensure!(jar.is_file(), "TLA2TOOLS_JAR names {}, which is not a file", jar.display());
         for overrides in ["CommunityModules.jar", "CommunityModules-deps.jar"].map(|name| jar.with_file_name(name)) {
@@ -107,7 +129,7 @@ impl Inputs {
         let recent = self.variables.get(RECENT_JAR).filter(|_| needs.iter().any(|name| name == OVERRIDES));
         let mut variables = self.variables.clone();
         variables.retain(|variable, _| needs.iter().any(|name| name == variable));
-        if let (Some(library), Some(community)) = (variables.get(LIBRARY), variables.get("COMMUNITY_MODULES")) {
+        if let (Some(library), Some(community)) = (variables.get(LIBRARY), variables.get(COMMUNITY)) {
             let directories = env::split_paths(library).chain(env::split_paths(community));
             variables
                 .insert(LIBRARY, env::join_paths(directories).expect("paths from `split_paths` can be joined again"));

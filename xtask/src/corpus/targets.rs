@@ -1,0 +1,82 @@
+//! The steps of `cargo xtask corpus` that hold the model checker to its targets for reach, correctness and speed.
+//!
+//! Each step runs executables on a copy of a checkout, prints one line per model, and ends with its figures and misses.
+//! A missed correctness target fails the task. A missed speed target is only reported, because times vary.
+
+mod checkers;
+mod etcd_trace;
+mod examples;
+mod junit;
+mod model;
+mod mutate;
+mod mutations;
+mod outcome;
+mod own_models;
+mod session;
+mod speed;
+mod tlc_tests;
+mod tokens;
+
+use std::path::Path;
+
+use anyhow::{ensure, Result};
+
+pub(super) use self::session::Options;
+use self::session::Session;
+use super::inputs::{self, COMMUNITY, EXAMPLES, LIBRARY, OVERRIDES, PGO, RAFT, TLAPLUS, TLA_MC};
+
+/// A comparison that yields one row of the table of targets.
+#[derive(Clone, Copy, clap::ValueEnum)]
+pub(super) enum Step {
+    Examples,
+    TlcTests,
+    Mutations,
+    Speed,
+    Large,
+    EtcdTrace,
+    OwnModels,
+}
+
+impl Step {
+    /// Returns the names of the inputs that the step needs.
+    fn needs(self) -> &'static [&'static str] {
+        match self {
+            Self::Examples | Self::Mutations | Self::Large => &[EXAMPLES, LIBRARY, OVERRIDES],
+            Self::TlcTests => &[TLAPLUS, LIBRARY, OVERRIDES],
+            Self::Speed => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY, TLA_MC],
+            Self::EtcdTrace => &[RAFT, LIBRARY, OVERRIDES],
+            Self::OwnModels => &[PGO],
+        }
+    }
+}
+
+/// Runs the steps, and prints the table of targets.
+pub(super) fn run(steps: &[Step], options: &Options, checkouts: &Path, job_count: usize) -> Result<()> {
+    let paths = inputs::locate(checkouts, steps.iter().flat_map(|step| step.needs()).copied())?;
+    let session = Session::new(options, paths, job_count)?;
+    let mut rows = Vec::new();
+    for step in steps {
+        let row = match step {
+            Step::Examples => examples::run(&session),
+            Step::TlcTests => tlc_tests::run(&session),
+            Step::Mutations => mutations::run(&session),
+            Step::Speed => speed::run(&session),
+            Step::Large => speed::run_large(&session),
+            Step::EtcdTrace => etcd_trace::run(&session),
+            Step::OwnModels => own_models::run(&session),
+        }?;
+        println!("\n{}: {}\n", row.subject, row.measured);
+        rows.push(row);
+    }
+    println!("| what | target | measured | met |\n| --- | --- | --- | --- |");
+    for row in &rows {
+        let met = if row.is_correct && row.is_fast { "yes" } else { "no" };
+        println!("| {} | {} | {} | {met} |", row.subject, row.target, row.measured);
+    }
+    if !options.only.is_empty() {
+        println!("These figures cover only the models that match {:?}.", options.only);
+    }
+    let missed: Vec<_> = rows.iter().filter(|row| !row.is_correct).map(|row| row.subject).collect();
+    ensure!(missed.is_empty(), "a correctness target is missed for {}", missed.join("; "));
+    Ok(())
+}
