@@ -33,7 +33,9 @@ pub struct SpecOptions {
 /// A TLA+ specification and its TLC configuration, parsed and resolved for the model checker.
 ///
 /// A module with a PlusCal algorithm is read with the translation in its file. If it has none, or if it has an MPCal
-/// block, it is translated first, and [`sources`](Self::sources) has its text with that translation.
+/// block, it is translated first, and [`sources`](Self::sources) has its text with that translation. Unless
+/// [`SpecOptions::follow_tlc`] is set, the configuration of an algorithm may omit `SPECIFICATION Spec` and the value of
+/// `defaultInitValue`.
 ///
 /// # Examples
 ///

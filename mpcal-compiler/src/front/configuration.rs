@@ -77,6 +77,24 @@ pub(crate) struct SectionEntry {
 
 #[cfg(feature = "interpret")]
 impl Configuration {
+    /// Adds the entries that an algorithm's configuration may omit: `SPECIFICATION Spec`, and the model value
+    /// `defaultInitValue`. Diagnostics about them point to `span`.
+    pub(crate) fn add_algorithm_defaults(&mut self, span: Span) {
+        if !self.named.iter().any(|entry| matches!(entry.keyword, "SPECIFICATION" | "INIT" | "NEXT")) {
+            let section = SectionSupport::Checked(Role::Specification);
+            self.named.push(SectionEntry { keyword: "SPECIFICATION", section, name: Symbol::from("Spec"), span });
+        }
+        let name = Symbol::from("defaultInitValue");
+        if self.replacement(name).is_none() {
+            self.overrides.push(Override {
+                name,
+                module: None,
+                by: ConfiguredValue::Value(Literal::Model(name)),
+                span,
+            });
+        }
+    }
+
     /// Returns the names and values of the entries `name = value`.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.overrides.iter().filter_map(|one| Some((one.name.to_string(), value(one.value()?))))

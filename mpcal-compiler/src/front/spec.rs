@@ -39,6 +39,12 @@ pub(crate) fn resolve(
 ) -> Option<Spec> {
     let (mut program, root) = modules::resolve(files, sources, out)?;
     let (configuration, start) = configuration.filter(|_| !out.has_errors())?;
+    let is_compilable = !follow_tlc && files.extends_algorithm();
+    let mut configuration = configuration.clone();
+    if is_compilable {
+        configuration.add_algorithm_defaults(start);
+    }
+    let configuration = &configuration;
     let overrides = overrides::find(&mut program, root, configuration, out);
     if out.has_errors() {
         return None;
@@ -46,6 +52,6 @@ pub(crate) fn resolve(
     let mut spec = sections::build(&program, root, &overrides, configuration, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
     spec.names = name_order::names(files, configuration);
-    spec.dialect = if !follow_tlc && files.extends_algorithm() { Dialect::Rust } else { Dialect::Tlc };
+    spec.dialect = if is_compilable { Dialect::Rust } else { Dialect::Tlc };
     Some(spec).filter(|_| !out.has_errors())
 }

@@ -225,8 +225,12 @@ fn subexpressions_become_definitions() {
         &[("M", text)],
         "",
         &expect![[r#"
-        Error[syntax]: unexpected `====`
-    "#]],
+            ASSUME Tuple(Op!here(7, 8), Op!2!1(7), T!1!>>, T!:)
+            Op!here(a, b) == LET c : (b, Equal(c, a))
+            Op!2!1(a) == Set(1)
+            T!1!>> == Equal(3, 4)
+            T!: == And(Equal(1, 2), Equal(3, 4), Equal(5, 6))
+        "#]],
     );
 }
 
@@ -322,10 +326,11 @@ fn identifiers_are_ordered_before_string_literals() {
 
 #[test]
 fn an_algorithm_without_a_translation_is_translated() {
-    let modules = [("M", "EXTENDS A"), ("A", "(* --algorithm A { variables on = FALSE; { flip: on := ~on; } } *)")];
-    let compilation = compile(&modules, "SPECIFICATION Spec");
+    let modules =
+        [("M", "EXTENDS A"), ("A", "(* --algorithm A { variables on = FALSE, unset; { flip: on := ~on; } } *)")];
+    let compilation = compile(&modules, "");
     let spec = compilation.spec().unwrap_or_else(|| panic!("{}", compilation.report(false)));
-    assert!(spec.variables.iter().any(|name| &**name == "on"));
+    assert!(spec.variables.iter().any(|name| &**name == "on") && spec.behaviour.is_some());
     assert_eq!((spec.dialect, compilation.has_mpcal_block()), (Dialect::Rust, false));
 }
 

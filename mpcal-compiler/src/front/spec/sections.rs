@@ -10,6 +10,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::configuration::{Configuration, SectionEntry};
 
+const ADD_BEHAVIOUR: &str = "add `SPECIFICATION Spec`, or `INIT Init` and `NEXT Next`";
+
 /// Returns the specification with the root module's assumptions and the formulas that the configuration names.
 pub(super) fn build(
     program: &Program,
@@ -122,8 +124,12 @@ pub(super) fn check_behaviour(
         (None, Some(init), None) => error(init, "the configuration has `INIT` but no `NEXT`"),
         (None, None, Some(next)) => error(next, "the configuration has `NEXT` but no `INIT`"),
         (None, None, None) if has_formulas || (follow_tlc && !spec.variables.is_empty()) => {
-            error(start, "the configuration names no specification")
-                .help("add `SPECIFICATION Spec`, or `INIT Init` and `NEXT Next`")
+            error(start, "the configuration names no specification").help(ADD_BEHAVIOUR)
+        }
+        (None, None, None) if !spec.variables.is_empty() => {
+            Diagnostic::warning("configuration", start, "the configuration names no specification")
+                .because("only the assumptions are checked")
+                .help(ADD_BEHAVIOUR)
         }
         (Some(_), None, None) | (None, Some(_), Some(_)) | (None, None, None) => return,
     });
