@@ -1,5 +1,7 @@
 //! [`Host`], the evaluator's only access to the world outside the specification.
 
+use mpcal_values::Value;
+
 /// The services that operators such as `Print`, `JsonDeserialize` and `IOExec` need.
 ///
 /// By default, a host discards printed text, has no environment variables and refuses everything else.
@@ -28,6 +30,12 @@ pub trait Host: Send + Sync {
 
     /// Returns the names and values of the environment variables.
     fn environment(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// Returns the fields of `TLCGet("config")` that the caller knows better than the evaluator, such as `deadlock`,
+    /// `depth` and `traces`.
+    fn settings(&self) -> Vec<(&'static str, Value)> {
         Vec::new()
     }
 

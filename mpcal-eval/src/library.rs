@@ -2,9 +2,17 @@
 
 mod bags;
 mod collections;
+mod drawing;
+mod folds;
+mod functions;
+mod graphs;
+mod io;
+mod json;
+mod numbers;
 mod random;
 mod registers;
 mod sequences;
+mod sequences_ext;
 mod tlc;
 
 use crate::machine::{Eval, Machine, Operator};
@@ -17,6 +25,8 @@ pub(crate) struct Native {
     pub(crate) name: &'static str,
     /// The arity of each parameter. There are at most [`MAX_PARAMETERS`].
     pub(crate) parameters: &'static [usize],
+    /// See [`LibraryOperator::is_override`].
+    is_override: bool,
     pub(crate) effect: Effect,
     pub(crate) passing: Passing,
     /// The implementation. It receives the value arguments and the operator arguments as two lists, each in order. Its
@@ -28,11 +38,25 @@ type Implementation = fn(&mut Machine, &[ValueId], &[Operator]) -> Eval;
 
 /// The name of a module, with constructors for the rows of its table. The operators receive forced arguments.
 #[derive(Clone, Copy)]
-struct Module(&'static str);
+struct Module {
+    name: &'static str,
+    is_override: bool,
+}
 
 impl Module {
+    /// Returns the constructors for operators that TLC implements in Java.
+    const fn overrides(name: &'static str) -> Self {
+        Self { name, is_override: true }
+    }
+
+    /// Returns the constructors for operators that TLC evaluates by their definitions.
+    const fn definitions(name: &'static str) -> Self {
+        Self { name, is_override: false }
+    }
+
     const fn cheap(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
-        Native { module: self.0, name, parameters, effect: Effect::Cheap, passing: Passing::Forced, run }
+        let Self { name: module, is_override } = self;
+        Native { module, is_override, name, parameters, effect: Effect::Cheap, passing: Passing::Forced, run }
     }
 
     const fn pure(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
@@ -83,7 +107,21 @@ pub(crate) enum Passing {
 }
 
 /// The native operators, in one table for each file.
-const TABLES: &[&[Native]] = &[sequences::TABLE, tlc::TABLE, registers::TABLE, bags::TABLE, random::TABLE];
+const TABLES: &[&[Native]] = &[
+    sequences::TABLE,
+    tlc::TABLE,
+    registers::TABLE,
+    bags::TABLE,
+    random::TABLE,
+    folds::TABLE,
+    functions::TABLE,
+    sequences_ext::TABLE,
+    numbers::TABLE,
+    graphs::TABLE,
+    json::TABLE,
+    io::TABLE,
+    drawing::TABLE,
+];
 
 fn natives() -> impl Iterator<Item = &'static Native> {
     TABLES.iter().copied().flatten()
@@ -105,13 +143,23 @@ pub struct LibraryOperator {
     pub parameters: &'static [usize],
     /// The operator to apply in a [`TermKind::Builtin`](crate::spec::TermKind::Builtin).
     pub builtin: Builtin,
+    /// `true` if TLC implements the operator in Java, and so ignores its definition in a user's copy of the module.
+    /// Any other operator belongs only to the built-in module, because a user's copy may define it differently.
+    pub is_override: bool,
 }
 
 /// Returns every operator that the evaluator implements for a module.
 pub fn operators() -> impl Iterator<Item = LibraryOperator> {
-    let natives = (0..).zip(natives()).map(|(id, n)| (n.module, n.name, n.parameters, Builtin::Native(NativeId(id))));
-    let all = CORE.iter().copied().chain(natives);
-    all.map(|(module, name, parameters, builtin)| LibraryOperator { module, name, parameters, builtin })
+    let core = CORE.iter().map(|&(module, name, parameters, builtin)| LibraryOperator {
+        module,
+        name,
+        parameters,
+        builtin,
+        is_override: true,
+    });
+    core.chain((0..).zip(natives()).map(|(id, &Native { module, name, parameters, is_override, .. })| {
+        LibraryOperator { module, name, parameters, builtin: Builtin::Native(NativeId(id)), is_override }
+    }))
 }
 
 /// The operators that the compiler generates special code for, each with its module, name and parameters.

@@ -4,6 +4,12 @@
 //! TLC's Java implementation of an operator differs from its published definition, they follow the Java implementation,
 //! because published specifications were checked with it. A user's file of the same name takes precedence.
 
+#[cfg(feature = "interpret")]
+mod checker;
+
+#[cfg(feature = "interpret")]
+pub(crate) use self::checker::{library_module, library_names};
+
 /// The name and source text of each built-in module.
 const MODULES: &[(&str, &str)] = &[
     ("BagsExt", include_str!("community/BagsExt.tla")),
@@ -43,40 +49,4 @@ pub(crate) fn is_overridden(module: &str, operator: &str) -> bool {
             | ("Functions", "FoldFunction" | "FoldFunctionOnSet")
             | ("SequencesExt", "FoldSeq" | "SelectInSubSeq" | "SelectLastInSubSeq")
     )
-}
-
-/// The name and source text of each module that only the model checker has.
-#[cfg(feature = "interpret")]
-const CHECKER_MODULES: &[(&str, &str)] = &[("Randomization", include_str!("community/Randomization.tla"))];
-
-/// The modules without definitions in TLA+, each with the modules that it extends. They have only operators that the
-/// evaluator implements, or only theorems.
-#[cfg(feature = "interpret")]
-const BARE_MODULES: &[(&str, &str)] = &[
-    ("Naturals", ""),
-    ("Integers", "Naturals"),
-    ("Reals", "Integers"),
-    ("Sequences", ""),
-    ("FiniteSets", ""),
-    ("TLC", ""),
-    ("Bags", "TLC"),
-    ("TLAPS", ""),
-    ("NaturalsInduction", "Integers, TLAPS"),
-    ("WellFoundedInduction", "NaturalsInduction"),
-    ("FiniteSetTheorems", "FiniteSets, Integers, Functions, WellFoundedInduction"),
-    ("SequenceTheorems", "Sequences, Functions, WellFoundedInduction"),
-    ("FunctionTheorems", "Functions, Integers"),
-];
-
-/// Returns the path and source text of the module `name` as the model checker reads it, or `None` if it is not built in.
-///
-/// The evaluator's native operators are added to the text, and replace its definitions of the same names.
-#[cfg(feature = "interpret")]
-pub(crate) fn library_module(name: &str) -> Option<(String, String)> {
-    if let Some((_, text)) = CHECKER_MODULES.iter().find(|(known, _)| *known == name) {
-        return Some((format!("CommunityModules/{name}.tla"), (*text).to_owned()));
-    }
-    let Some((_, extended)) = BARE_MODULES.iter().find(|(known, _)| *known == name) else { return module(name) };
-    let extends = if extended.is_empty() { String::new() } else { format!("EXTENDS {extended}\n") };
-    Some((format!("StandardModules/{name}.tla"), format!("---- MODULE {name} ----\n{extends}====\n")))
 }

@@ -5,8 +5,8 @@ use super::{Module, Native};
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::ValueId;
 
-const BAGS: Module = Module("Bags");
-const EXTENSION: Module = Module("BagsExt");
+const BAGS: Module = Module::overrides("Bags");
+const EXTENSION: Module = Module::definitions("BagsExt");
 
 pub(super) const TABLE: &[Native] = &[
     BAGS.cheap("EmptyBag", &[], |m, _, _| Ok(m.store.empty_sequence)),
@@ -25,7 +25,8 @@ pub(super) const TABLE: &[Native] = &[
     EXTENSION.pure("BagAdd", &[0, 0], insert),
     EXTENSION.pure("BagRemove", &[0, 0], |m, a, _| remove(m, a, false)),
     EXTENSION.pure("BagRemoveAll", &[0, 0], |m, a, _| remove(m, a, true)),
-    EXTENSION.pure("FoldBag", &[2, 0, 0], fold),
+    EXTENSION.pure("MapThenFoldBag", &[2, 0, 1, 1, 0], map_then_fold),
+    Module::overrides("BagsExt").pure("FoldBag", &[2, 0, 0], fold),
 ];
 
 fn is_bag(m: &Machine, value: ValueId) -> bool {
@@ -146,6 +147,19 @@ fn fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
         for _ in 0..m.as_integer(count)? {
             result = o[0].call(m, &[result, element])?;
         }
+    }
+    Ok(result)
+}
+
+/// Folds the copies of each element into the base separately, and then combines these results. As in the published
+/// definition, the operator that picks the next element is ignored.
+fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
+    let (mut result, bag) = (a[0], as_bag(m, a[1])?);
+    for at in (0..m.store.len(bag)).rev() {
+        let (element, count) = entry(m, bag, at);
+        let image = o[1].call(m, &[element])?;
+        let part = (0..m.as_integer(count)?).try_fold(a[0], |part, _| o[0].call(m, &[part, image]))?;
+        result = o[0].call(m, &[part, result])?;
     }
     Ok(result)
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::machine::{Eval, Machine};
-use crate::value::ValueId;
+use crate::value::{Kind, ValueId};
 
 /// Returns the domain of an explicit function as an explicit set.
 #[inline]
@@ -103,6 +103,25 @@ pub(super) fn filter_map(
 pub(super) fn record(m: &mut Machine, fields: &[(&str, ValueId)]) -> ValueId {
     let entries = fields.iter().map(|(name, value)| (m.store.string(name), *value)).collect();
     m.store.function_of_entries(entries)
+}
+
+/// Evaluates `record.name`.
+pub(super) fn field(m: &mut Machine, record: ValueId, name: &str) -> Eval {
+    let value = m.apply(record, m.store.string(name))?;
+    m.force(value)
+}
+
+/// Returns the elements of a sequence.
+pub(super) fn elements(m: &mut Machine, sequence: ValueId) -> Eval<Vec<ValueId>> {
+    m.explicit_sequence(sequence).map(|sequence| m.store.items(sequence).to_vec())
+}
+
+/// Returns the text of a string without its quotes, and the TLA+ text of any other value.
+pub(super) fn unquoted(m: &Machine, value: ValueId) -> String {
+    match value.kind() {
+        Kind::String => m.store.name(value).to_string(),
+        _ => m.store.text(value),
+    }
 }
 
 /// Returns `value` as a number of items, and fails if it is not a natural number.

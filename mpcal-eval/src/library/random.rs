@@ -7,10 +7,10 @@ use super::{Module, Native, Passing};
 use crate::machine::{Eval, Machine, Operator, Size};
 use crate::value::{Symbolic, ValueId};
 
-const RANDOMIZATION: Module = Module("Randomization");
+const RANDOMIZATION: Module = Module::overrides("Randomization");
 
 pub(super) const TABLE: &[Native] = &[
-    Module("TLC").impure("RandomElement", &[0], |m, a, _| element(m, a[0])).passing(Passing::Symbolic),
+    Module::overrides("TLC").impure("RandomElement", &[0], |m, a, _| element(m, a[0])).passing(Passing::Symbolic),
     RANDOMIZATION.impure("RandomSubset", &[0, 0], subset).passing(Passing::Symbolic),
     RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], set_of_subsets),
 ];

@@ -5,16 +5,19 @@ use std::sync::atomic::Ordering;
 use mpcal_values::Value;
 
 use super::collections::record;
-use super::tlc::seconds_since_epoch;
 use super::{Module, Native};
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::{Kind, ValueId};
 
 pub(super) const TABLE: &[Native] = &[
-    Module("TLC").stateful("TLCGet", &[0], get),
-    Module("TLC").stateful("TLCSet", &[0, 0], set),
-    Module("TLCExt").stateful("TLCGetOrDefault", &[0, 0], |m, a, _| Ok(read(m, a[0])?.unwrap_or(a[1]))),
+    Module::overrides("TLC").stateful("TLCGet", &[0], get),
+    Module::overrides("TLC").stateful("TLCSet", &[0, 0], set),
+    Module::overrides("TLCExt").stateful("TLCGetOrDefault", &[0, 0], |m, a, _| Ok(read(m, a[0])?.unwrap_or(a[1]))),
+    Module::definitions("TLCExt").stateful("TLCGetAndSet", &[0, 2, 0, 0], get_and_set),
 ];
+
+/// The Unix time of the TLC version that the library follows: 1 April 2026.
+const TLC_TIMESTAMP: i64 = 1_775_001_600;
 
 /// The prefix of the strings that name a register.
 const NAMED: &str = "s:";
@@ -57,6 +60,32 @@ fn set(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     Ok(ValueId::TRUE)
 }
 
+fn get_and_set(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
+    let old = read(m, a[0])?.unwrap_or(a[2]);
+    let new = o[0].call(m, &[old, a[1]])?;
+    set(m, &[a[0], new], &[]).map(|_| old)
+}
+
+/// Evaluates `TLCGet("config")`. The host's settings take precedence over the defaults.
+fn configuration(m: &mut Machine) -> ValueId {
+    let (options, string) = (&m.run.options, |text: &str| Value::Str(text.into()));
+    let mut defaults = vec![
+        ("mode", string(if options.is_simulation { "simulate" } else { "bfs" })),
+        ("deadlock", Value::Bool(true)),
+        // A specification that calls `TLCGet` in a step is checked on one thread.
+        ("worker", Value::Int(1)),
+        ("seed", string(&options.seed.to_string())),
+        ("fingerprint", string("")),
+        ("install", string("")),
+    ];
+    if options.is_simulation {
+        defaults.extend([("depth", Value::Int(-1)), ("traces", Value::Int(-1))]);
+    }
+    let settings = m.run.host.settings().into_iter().chain(defaults);
+    let fields: Vec<_> = settings.map(|(name, value)| (name, m.store.intern_value(&value))).collect();
+    record(m, &fields)
+}
+
 /// Evaluates `TLCGet(name)` for a name that is not a register.
 fn fact(m: &mut Machine, name: &str) -> Eval {
     if name == "level" {
@@ -64,29 +93,38 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
     }
     let (statistics, is_simulation) = (*m.run.statistics.lock(), m.run.options.is_simulation);
     let count = |m: &mut Machine, count: u64| m.integer(i64::try_from(count).unwrap_or(i64::MAX));
-    let facts = |m: &mut Machine, names: &[&'static str]| {
-        let fields = names.iter().map(|name| Ok((*name, fact(m, name)?))).collect::<Eval<Vec<_>>>()?;
-        Ok(record(m, &fields))
+    let duration = m.run.start.elapsed().as_secs();
+    let number = |name: &str| match name {
+        "generated" => Some(statistics.generated),
+        "distinct" => Some(statistics.distinct),
+        "queue" => Some(statistics.queue),
+        "diameter" | "traces" if is_simulation => Some(statistics.walks),
+        "diameter" => Some(statistics.diameter),
+        "initial" => Some(statistics.initial),
+        "duration" => Some(duration),
+        "worker" => Some(0),
+        _ => None,
     };
     match name {
-        "generated" => count(m, statistics.generated),
-        "distinct" => count(m, statistics.distinct),
-        "queue" => count(m, statistics.queue),
-        "diameter" => count(m, statistics.diameter),
-        "initial" => count(m, statistics.initial),
-        "traces" => count(m, statistics.walks),
-        "duration" => count(m, m.run.start.elapsed().as_secs()),
-        "worker" => count(m, 0),
-        "mode" => Ok(m.store.string(if is_simulation { "simulate" } else { "bfs" })),
-        "stats" if is_simulation => facts(m, &["traces", "duration", "generated", "worker"]),
-        "stats" => facts(m, &["queue", "distinct", "initial", "generated", "diameter", "duration", "worker"]),
-        "config" => {
-            let (mode, seed) = (fact(m, "mode")?, m.store.string(&m.run.options.seed.to_string()));
-            Ok(record(m, &[("mode", mode), ("worker", ValueId::index(1)), ("seed", seed)]))
+        "stats" => {
+            let names: &[_] = match is_simulation {
+                true => &["traces", "duration", "generated", "worker"],
+                false => &["queue", "distinct", "initial", "generated", "diameter", "duration", "worker"],
+            };
+            let fields = names.iter().map(|name| Ok((*name, count(m, number(name).unwrap_or_default())?)));
+            let fields = fields.collect::<Eval<Vec<_>>>()?;
+            Ok(record(m, &fields))
         }
+        "config" => Ok(configuration(m)),
         "revision" => {
-            let (now, version) = (m.integer(seconds_since_epoch())?, m.store.string(env!("CARGO_PKG_VERSION")));
-            Ok(record(m, &[("timestamp", now), ("tag", version), ("count", ValueId::index(0))]))
+            // Specifications compare the timestamp with the date of the TLC feature that they need.
+            let [timestamp, zero] = [m.integer(TLC_TIMESTAMP)?, ValueId::index(0)];
+            let [date, tag, calver] = ["2026-04-01T00:00:00.0Z", env!("CARGO_PKG_VERSION"), "2026.04.01.000000"]
+                .map(|text| m.store.string(text));
+            Ok(record(
+                m,
+                &[("count", zero), ("timestamp", timestamp), ("date", date), ("tag", tag), ("calver", calver)],
+            ))
         }
         "all" | "all:named" => {
             let registers = m.run.registers.lock().clone();
@@ -98,6 +136,11 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
             let entries = entries.collect();
             Ok(m.store.function_of_entries(entries))
         }
-        _ => Err(m.fail(format!("`TLCGet(\"{name}\")` is not supported"))),
+        // A Java system property that is not set has its own name as its value.
+        _ if name.starts_with("-D") => Ok(m.store.string(name)),
+        _ => match number(name) {
+            Some(number) => count(m, number),
+            None => Err(m.fail(format!("`TLCGet(\"{name}\")` is not supported"))),
+        },
     }
 }

@@ -6,8 +6,8 @@ use crate::machine::{Eval, Machine, Operator, Size};
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
 
-const SEQUENCES: Module = Module("Sequences");
-const REALS: Module = Module("Reals");
+const SEQUENCES: Module = Module::overrides("Sequences");
+const REALS: Module = Module::overrides("Reals");
 
 pub(super) const TABLE: &[Native] = &[
     SEQUENCES.cheap("Head", &[0], head),
@@ -16,7 +16,7 @@ pub(super) const TABLE: &[Native] = &[
     SEQUENCES.cheap("\\o", &[0, 0], |m, a, _| concatenate(m, a[0], a[1])),
     SEQUENCES.cheap("SubSeq", &[0, 0, 0], sub_sequence),
     SEQUENCES.pure("SelectSeq", &[0, 1], |m, a, o| select(m, a[0], |m, item| o[0].test(m, &[item]))),
-    Module("FiniteSets")
+    Module::overrides("FiniteSets")
         .cheap("IsFiniteSet", &[0], |m, a, _| is_finite(m, a[0]).map(ValueId::boolean))
         .passing(Passing::Symbolic),
     REALS.cheap("Real", &[], real),
@@ -116,7 +116,7 @@ fn sub_sequence(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns the subsequence of the elements that pass `test`.
 #[inline]
-pub(super) fn select(m: &mut Machine, value: ValueId, test: impl Fn(&mut Machine, ValueId) -> Eval<bool>) -> Eval {
+fn select(m: &mut Machine, value: ValueId, test: impl Fn(&mut Machine, ValueId) -> Eval<bool>) -> Eval {
     let (start, sequence) = (m.stack.len(), m.explicit_sequence(value)?);
     for at in 0..m.store.len(sequence) {
         let item = m.store.item(sequence, at);
@@ -128,7 +128,7 @@ pub(super) fn select(m: &mut Machine, value: ValueId, test: impl Fn(&mut Machine
 }
 
 /// Returns `true` if the set is finite, and fails if its form does not show whether it is.
-pub(super) fn is_finite(m: &mut Machine, value: ValueId) -> Eval<bool> {
+fn is_finite(m: &mut Machine, value: ValueId) -> Eval<bool> {
     if value.is_function() && m.store.dialect == Dialect::Tlc {
         // TLC's override accepts any function.
         return Ok(true);

@@ -1,13 +1,14 @@
-//! The module `TLC`, apart from its registers and its random choice.
+//! The modules `TLC`, `TLCExt` and `Toolbox`, apart from the registers and the random choice.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use super::collections::{merge, permutations};
-use super::{Module, Native};
+use super::collections::{field, merge, permutations, record};
+use super::{Module, Native, Passing};
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::{Symbolic, ValueId};
 
-const TLC: Module = Module("TLC");
+const TLC: Module = Module::overrides("TLC");
+const EXTENSION: Module = Module::overrides("TLCExt");
 
 pub(super) const TABLE: &[Native] = &[
     TLC.cheap(":>", &[0, 0], singleton),
@@ -20,6 +21,19 @@ pub(super) const TABLE: &[Native] = &[
     TLC.cheap("Any", &[], |m, _, _| Ok(m.store.symbolic(Symbolic::Universe, &[]))),
     TLC.pure("ToString", &[0], |m, a, _| Ok(m.store.string(&m.store.text(a[0])))),
     TLC.cheap("TLCEval", &[0], |_, a, _| Ok(a[0])),
+    Module::definitions("TLCExt").impure("AssertEq", &[0, 0], assert_equal),
+    EXTENSION.impure("AssertError", &[0, 0], assert_error).passing(Passing::ByName),
+    EXTENSION.cheap("TLCModelValue", &[0], |m, a, _| m.as_string(a[0]).map(|name| m.store.model_value(&name))),
+    EXTENSION.pure("TLCFP", &[0], fingerprint),
+    EXTENSION.impure("TLCDefer", &[0], |_, _, _| Ok(ValueId::TRUE)).passing(Passing::ByName),
+    // TLC asks the user whether to take a step for which the argument is false. The default answer is yes.
+    EXTENSION.cheap("PickSuccessor", &[0], |m, a, _| m.as_boolean(a[0]).map(|_| ValueId::TRUE)),
+    EXTENSION.stateful("CounterExample", &[], no_counterexample),
+    EXTENSION.pure("ToTrace", &[0], to_trace),
+    EXTENSION.stateful("Trace", &[], |m, _, _| Err(m.fail("`Trace` is not supported: use a history variable"))),
+    EXTENSION.impure("TLCEvalDefinition", &[0], |m, _, _| Err(m.fail("`TLCEvalDefinition` is not supported"))),
+    Module::definitions("Toolbox").stateful("_TETrace", &[], trace_explorer),
+    Module::definitions("Toolbox").stateful("_TEPosition", &[], trace_explorer),
 ];
 
 fn singleton(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -39,7 +53,7 @@ fn combine(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 /// Prints the values on one line, and returns `result`.
-pub(super) fn print(m: &Machine, values: &[ValueId], result: ValueId) -> ValueId {
+fn print(m: &Machine, values: &[ValueId], result: ValueId) -> ValueId {
     if !m.is_replaying {
         let texts: Vec<_> = values.iter().map(|value| m.store.text(*value)).collect();
         m.run.host.print(&texts.join("  "));
@@ -48,7 +62,7 @@ pub(super) fn print(m: &Machine, values: &[ValueId], result: ValueId) -> ValueId
 }
 
 /// Returns the Unix time, cut to 31 bits as in TLC.
-pub(super) fn seconds_since_epoch() -> i64 {
+fn seconds_since_epoch() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs() as i64 & i64::from(i32::MAX))
 }
 
@@ -61,7 +75,7 @@ fn all_permutations(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 /// Returns the items of an explicit set or sequence as a sorted sequence.
 ///
 /// This is an insertion sort, because the result must match TLC's even if `is_before` is not a strict total order.
-pub(super) fn sort(m: &mut Machine, items: ValueId, is_before: &Operator) -> Eval {
+fn sort(m: &mut Machine, items: ValueId, is_before: &Operator) -> Eval {
     let start = m.stack.len();
     m.stack.extend_from_slice(m.store.items(items));
     for mut at in start + 1..m.stack.len() {
@@ -71,4 +85,41 @@ pub(super) fn sort(m: &mut Machine, items: ValueId, is_before: &Operator) -> Eva
         }
     }
     Ok(m.finish_sequence(start))
+}
+
+fn assert_equal(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let is_equal = m.equal(a[0], a[1])?;
+    if !is_equal {
+        [m.store.string("Assertion failed"), a[0], a[1]].into_iter().for_each(|line| _ = print(m, &[line], line));
+    }
+    Ok(ValueId::boolean(is_equal))
+}
+
+/// Returns `TRUE` if the second argument fails to evaluate. The first is the text of TLC's message, which differs from
+/// this evaluator's and is therefore not compared.
+fn assert_error(m: &mut Machine, _: &[ValueId], o: &[Operator]) -> Eval {
+    let message = o[0].call(m, &[])?;
+    m.as_string(message)?;
+    Ok(ValueId::boolean(m.catch(|m| o[1].call(m, &[]))?.is_err()))
+}
+
+/// Returns the 32-bit FNV-1a hash of the value's text, which is the same on every thread.
+fn fingerprint(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let step = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    m.integer(i64::from(m.store.text(a[0]).bytes().fold(0x811c_9dc5, step) as i32))
+}
+
+fn no_counterexample(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
+    Ok(record(m, &[("state", m.store.empty_set), ("action", m.store.empty_set)]))
+}
+
+/// Returns the states of a counterexample, which holds them as pairs of a position and a state.
+fn to_trace(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let (start, states) = (m.stack.len(), field(m, a[0], "state")?);
+    m.any(states, |m, pair| m.apply(pair, ValueId::index(2)).map(|state| m.stack.push(state)).map(|()| false))?;
+    Ok(m.finish_sequence(start))
+}
+
+fn trace_explorer(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
+    Err(m.fail("the operators of the module `Toolbox` have a value only in the trace explorer of the TLA+ Toolbox"))
 }
