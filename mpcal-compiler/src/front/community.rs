@@ -8,7 +8,7 @@
 mod checker;
 
 #[cfg(feature = "interpret")]
-pub(crate) use self::checker::{library_module, library_names};
+pub(crate) use self::checker::{is_replaceable, library_module, library_names};
 
 /// The name and source text of each built-in module.
 const MODULES: &[(&str, &str)] = &[

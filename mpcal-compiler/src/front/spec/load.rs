@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::operators::STANDARD_MODULES;
 use crate::base::source::{Source, Sources, MAX_BYTES};
 use crate::base::symbol::Symbol;
 use crate::front::community;
@@ -124,7 +123,7 @@ pub(super) fn not_found(name: &Name) -> Diagnostic {
     Diagnostic::error("module-not-found", name.span, format!("there is no module `{}`", name.text))
         .because(format!("it is not a standard module, and there is no file `{}.tla` beside this one", name.text))
         .help("if the file is in another directory, add that with `--include DIR`")
-        .suggest(&name.text, STANDARD_MODULES.iter().copied().chain(community::names()))
+        .suggest(&name.text, community::library_names())
 }
 
 fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagnostics) -> File {

@@ -15,6 +15,7 @@ use super::reference::{canonical, declared, is_reserved, Target};
 use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
+use crate::front::community::is_replaceable;
 use crate::front::load::MAX_CHAIN;
 use crate::syntax::ast::{self, Name, Unit};
 
@@ -145,11 +146,13 @@ impl Resolver<'_> {
     fn module(&mut self, text: &ast::Module, parent: Option<ModuleId>, is_built_in: bool) -> ModuleId {
         let (name, span) = text.name.as_ref().map(|name| (name.text, name.span)).unwrap_or_default();
         let (id, first_entity) = (self.program.modules.len(), self.program.entities.len());
-        self.program.modules.push(Module { name, parent, ..Module::default() });
+        let is_replaceable = is_built_in && is_replaceable(&name);
+        self.program.modules.push(Module { name, parent, is_replaceable, ..Module::default() });
         let outer = std::mem::replace(&mut self.module, id);
         text.extends.iter().for_each(|extended| self.extend(extended));
-        let natives: Vec<_> =
-            mpcal_eval::library::operators().filter(|o| parent.is_none() && name == o.module).collect();
+        let natives: Vec<_> = mpcal_eval::library::operators()
+            .filter(|o| parent.is_none() && name == o.module && (is_built_in || o.is_override))
+            .collect();
         for native in natives.iter().filter(|_| is_built_in) {
             let defines = |unit: &Unit| matches!(unit, Unit::Definition(d) if declared(&d.name, d.parameters.len()) == native.name);
             if !text.units.iter().any(defines) {
@@ -183,6 +186,8 @@ impl Resolver<'_> {
             let known = self.program.modules[self.module].names.get(&text).map(|member| member.entity);
             match known {
                 None => self.insert(text, entity, false),
+                Some(known) if self.gives_way(known) && !self.gives_way(entity) => self.insert(text, entity, false),
+                Some(known) if self.gives_way(entity) && !self.gives_way(known) => {}
                 Some(known) => {
                     let is_error = self.program.is_declaration(known) != self.program.is_declaration(entity);
                     self.ambiguous(known, entity, name.span, is_error);
@@ -230,11 +235,17 @@ impl Resolver<'_> {
         enclosing.find_map(|module| modules[module].names.get(&name)).map(|member| member.entity)
     }
 
+    /// Returns `true` if `entity` comes from a built-in module whose names a user may define again.
+    fn gives_way(&self, entity: EntityId) -> bool {
+        self.program.modules[self.program.entity(self.program.source(entity)).module].is_replaceable
+    }
+
     /// Returns `true` if `name` has no meaning yet. Otherwise reports an error, because TLA+ has no shadowing.
     pub(super) fn check_unused(&mut self, name: Symbol, span: Span) -> bool {
         let local = self.scope.iter().find(|(known, ..)| *known == name).map(|(_, span, _)| *span);
         let error = |message| Diagnostic::error("duplicate-name", span, message);
-        if let Some(first) = local.or_else(|| self.global(name).map(|entity| self.program.entity(entity).span)) {
+        let global = self.global(name).filter(|entity| !self.gives_way(*entity));
+        if let Some(first) = local.or_else(|| global.map(|entity| self.program.entity(entity).span)) {
             let error = error(format!("`{name}` is already defined"));
             self.report(error.and(first, "first defined here").help("rename one of the two"));
         } else if is_reserved(name) {
@@ -474,11 +485,14 @@ impl Resolver<'_> {
             // shares them.
             let origin = &self.program.modules[self.program.entity(self.program.source(inner)).module];
             let is_closed = origin.declarations.is_empty() || self.program.modules[module].declarations.is_empty();
-            let Some(known) = self.global(name) else {
+            let Some(known) = self.global(name).filter(|known| !self.gives_way(*known) || self.gives_way(inner)) else {
                 let entity = if is_closed && !is_local { inner } else { self.program.import(instance, inner) };
                 self.insert(name, entity, is_local);
                 continue;
             };
+            if self.gives_way(inner) && !self.gives_way(known) {
+                continue;
+            }
             let is_error = self.program.is_declaration(known)
                 || self.program.entity(known).parameters.len() != self.program.entity(inner).parameters.len();
             self.ambiguous(known, inner, span, is_error);

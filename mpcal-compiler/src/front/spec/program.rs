@@ -91,6 +91,8 @@ pub(super) struct Module {
     pub declarations: Vec<EntityId>,
     /// The assumptions in the order in which TLC checks them, including those of extended modules.
     pub assumptions: Vec<NamedTerm>,
+    /// `true` for a built-in module whose names give way to a user's definitions.
+    pub is_replaceable: bool,
 }
 
 /// An entry of a module's symbol table.
