@@ -98,6 +98,8 @@ pub(crate) struct Machine {
     pub(crate) level: u32,
     /// `true` while steps are computed a second time, for display. Operators must then print and write nothing.
     pub(crate) is_replaying: bool,
+    /// The text of the arguments of the action on the current path, while [`MemoTables::is_tracing`] is set.
+    pub(crate) traced_arguments: Vec<String>,
     /// The work done so far, in units of roughly one loop iteration.
     pub(crate) work: u64,
     next_check: u64,
@@ -134,6 +136,7 @@ impl Machine {
             run,
             level: 0,
             is_replaying: false,
+            traced_arguments: Vec::new(),
             work: 0,
             next_check: CHECK_INTERVAL,
             work_limit: u64::MAX,

@@ -166,6 +166,11 @@ pub(crate) struct Closure {
 const CAPTURED: usize = 3;
 
 impl Machine {
+    #[inline(always)]
+    pub(crate) fn empty_cells(&mut self, cells: &[u32]) {
+        cells.iter().for_each(|cell| self.cells[*cell as usize].value = ValueId::NONE);
+    }
+
     /// Returns the items of a symbolic filter or function over `set` with the closure that has this index.
     pub(crate) fn capture(&self, set: ValueId, closure: usize) -> Vec<ValueId> {
         let captured = self.closures[closure].captured.iter().map(|local| self.locals[*local as usize]);

@@ -58,6 +58,8 @@ pub(crate) struct Layout {
     pub(crate) slots: Vec<u32>,
     /// The component of each slot, or `u32::MAX` for the slot of a split variable.
     pub(crate) components: Vec<u32>,
+    /// The node of each slot.
+    pub(crate) leaves: Vec<u32>,
 }
 
 impl Layout {
@@ -69,7 +71,14 @@ impl Layout {
     pub(crate) fn new(variables: Vec<Arc<str>>, shapes: &[Shape]) -> Self {
         let count = variables.len();
         let nodes = (0..count as u32).map(|slot| leaf(slot, None)).collect();
-        let mut layout = Self { variables, nodes, slot_count: count, slots: Vec::new(), components: Vec::new() };
+        let mut layout = Self {
+            variables,
+            nodes,
+            slot_count: count,
+            slots: Vec::new(),
+            components: Vec::new(),
+            leaves: (0..count as u32).collect(),
+        };
         for (variable, shape) in shapes.iter().enumerate().filter(|(_, shape)| **shape != Shape::Slot) {
             layout.place(variable, shape);
         }
@@ -85,7 +94,10 @@ impl Layout {
     fn place(&mut self, node: usize, shape: &Shape) {
         let (start, first_child) = (self.slot_count as u32, self.nodes.len() as u32);
         match shape {
-            Shape::Slot => self.slot_count += 1,
+            Shape::Slot => {
+                self.slot_count += 1;
+                self.leaves.push(node as u32);
+            }
             Shape::Split(domain, children) => {
                 self.nodes.extend((0..children.len() as u32).map(|at| leaf(0, Some((node as u32, at)))));
                 (first_child as usize..).zip(children).for_each(|(child, shape)| self.place(child, shape));

@@ -23,7 +23,7 @@ impl Machine {
 
     /// Returns `false`, or fails if TLC cannot compare `element` with `member`, an element of the set that is searched.
     #[cold]
-    fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
+    pub(crate) fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
         if self.store.dialect == Dialect::Rust || self.store.are_comparable_kinds(member, element) {
             return Ok(false);
         }

@@ -175,6 +175,26 @@ impl MemoTables {
         self.tables.len() - 1
     }
 
+    /// Copies the pending results from `start` on to the outcomes, and returns their offset, or 0 if there are none.
+    pub(crate) fn store_pending(&mut self, start: usize) -> u32 {
+        if self.pending.len() == start {
+            return 0;
+        }
+        self.outcomes.resize(self.outcomes.len().max(1), 0);
+        let offset = self.outcomes.len() as u32;
+        self.outcomes.push((self.pending.len() - start) as u32);
+        self.outcomes.extend_from_slice(&self.pending[start..]);
+        offset
+    }
+
+    /// Empties the tables if the outcomes have grown too large. No action may be running.
+    #[inline]
+    pub(crate) fn limit_outcomes(&mut self) {
+        if size_of_val(&self.outcomes[..]) > MAX_BYTES / 2 {
+            self.clear();
+        }
+    }
+
     /// Removes all entries and predictions.
     pub(crate) fn clear(&mut self) {
         *self = Self { tables: vec![Table::default(); self.tables.len()], ..Self::default() };

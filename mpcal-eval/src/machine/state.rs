@@ -26,6 +26,7 @@ const NOW_BITS: u64 = 0x5555_5555_5555_5555;
 impl ReadSet {
     pub(crate) const BITS: usize = 256;
     pub(crate) const EMPTY: Self = Self([0; 4]);
+    pub(crate) const FULL: Self = Self([u64::MAX; 4]);
 
     pub(super) fn of_slots(slots: Range<u32>) -> Self {
         let mut set = Self::EMPTY;
@@ -70,8 +71,6 @@ pub(crate) struct Registers {
     pub(crate) reads: ReadSet,
     /// One bit for each variable that has no value yet in the next state.
     pub(crate) unassigned: Vec<u64>,
-    /// The value of `unassigned` before an action has assigned anything.
-    pub(crate) all_variables: Vec<u64>,
     /// The slots of the next state that have been written, each once.
     pub(crate) trail: Vec<u32>,
     is_written: Vec<bool>,
@@ -98,16 +97,14 @@ pub(crate) struct Mark {
 impl Registers {
     pub(crate) fn new(layout: Arc<Layout>) -> Self {
         let count = layout.variables.len();
-        let all_variables: Vec<_> =
-            (0..count.div_ceil(64)).map(|at| u64::MAX >> (64 - (count - at * 64).min(64))).collect();
+        let unassigned = (0..count.div_ceil(64)).map(|at| u64::MAX >> (64 - (count - at * 64).min(64))).collect();
         let is_place = |register: usize| layout.components[register / 2] == u32::MAX;
         let value = |register| if is_place(register) { ValueId::place(register) } else { ValueId::NONE };
         Self {
             values: (0..2 * layout.slot_count).map(value).collect(),
             side: NOW,
             reads: ReadSet::EMPTY,
-            unassigned: all_variables.clone(),
-            all_variables,
+            unassigned,
             trail: Vec::new(),
             is_written: vec![false; layout.slot_count],
             assignments: Vec::new(),
@@ -403,6 +400,16 @@ impl Machine {
         };
         let value = self.except(old, [from, to], new)?;
         self.write_node(node, value)
+    }
+
+    /// Runs `work` with the variables read on one side of the step. The next state has the next level.
+    #[inline(always)]
+    pub(crate) fn on_side<T>(&mut self, side: usize, work: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = (self.state.side, self.level);
+        (self.state.side, self.level) = (side, self.level + side as u32);
+        let result = work(self);
+        (self.state.side, self.level) = outer;
+        result
     }
 
     /// Runs `work` on a step from the state that is being read, in which nothing is assigned yet.

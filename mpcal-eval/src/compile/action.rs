@@ -1,0 +1,437 @@
+//! Actions and initial predicates, compiled to enumerate the states that satisfy them.
+//!
+//! The code runs as TLC evaluates an action: conjuncts from left to right, the first `x' = e` as an assignment, and
+//! disjunctions and `\E` as choices with backtracking. It calls a continuation for each solution.
+//!
+//! Each alternative of the next-state relation has a memo table, which maps the slots that it reads to the lists of
+//! writes that it makes.
+
+use std::sync::Arc;
+
+use super::analysis::Level;
+use super::builtins::junction;
+use super::scope::emptying;
+use super::{Compiler, Scoped, NO_CASE};
+use crate::machine::{Code, Eval, Machine, Site, NEXT};
+use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
+use crate::value::ValueId;
+
+/// The rest of an action. It returns `true` to end the enumeration.
+pub(crate) type Continuation<'c> = &'c dyn Fn(&mut Machine) -> Eval<bool>;
+
+type Enumerator = dyn Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync;
+
+/// A compiled action.
+pub(crate) enum Action {
+    /// An action with at most one solution. The code makes its assignments, which the caller must undo, and returns
+    /// `TRUE` if it has a solution.
+    Test(Code),
+    /// Any other action. It leaves the next state as it found it.
+    Branch(Box<Enumerator>),
+}
+
+/// The purpose for which a formula is enumerated.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Goal {
+    /// All initial states. The formula assigns unprimed variables.
+    Initial,
+    /// All successors.
+    Successors,
+    /// The existence of one successor.
+    Enabled,
+}
+
+/// The goal of an action, and the position of the term that is being compiled.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Mode {
+    pub(super) goal: Goal,
+    /// `true` if no earlier conjunct writes to the next state, so that the term's solutions can be memoized.
+    is_unwritten: bool,
+    /// `true` if only choices and calls enclose the term, so that a call here names the action.
+    is_outermost: bool,
+}
+
+/// The name of an action in reports.
+#[derive(Clone, Debug)]
+pub(crate) struct Label {
+    pub(crate) name: Arc<str>,
+    pub(crate) location: Location,
+    /// `true` if the action calls no other named action as one of its alternatives.
+    pub(crate) is_innermost: bool,
+}
+
+impl Goal {
+    /// Returns the lowest level of a formula that can assign a variable.
+    pub(super) fn level(self) -> Level {
+        match self {
+            Self::Initial => Level::State,
+            Self::Successors | Self::Enabled => Level::Action,
+        }
+    }
+}
+
+impl Mode {
+    pub(super) fn new(goal: Goal) -> Self {
+        Self { goal, is_unwritten: goal == Goal::Successors, is_outermost: goal == Goal::Successors }
+    }
+
+    /// Returns the mode for a term that may run after any other.
+    pub(super) fn inner(self) -> Self {
+        Self { is_unwritten: false, is_outermost: false, ..self }
+    }
+}
+
+impl Action {
+    pub(super) fn branch(
+        location: Location,
+        enumerate: impl Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync + 'static,
+    ) -> Self {
+        Self::Branch(Box::new(move |m, next| enumerate(m, next).map_err(|failed| m.locate(failed, location))))
+    }
+
+    /// Calls `next` for each solution until it returns `true`, and returns `true` if it did.
+    #[inline(always)]
+    pub(crate) fn run(&self, m: &mut Machine, next: Continuation<'_>) -> Eval<bool> {
+        match self {
+            Self::Branch(enumerate) => enumerate(m, next),
+            Self::Test(_) => run_all(std::slice::from_ref(self), m, next),
+        }
+    }
+}
+
+/// Enumerates the conjunction of `actions`.
+fn run_all(actions: &[Action], m: &mut Machine, next: Continuation<'_>) -> Eval<bool> {
+    let mark = m.state.mark();
+    let mut run = || {
+        for (at, action) in actions.iter().enumerate() {
+            m.work += 1;
+            match (action, &actions[at + 1..]) {
+                (Action::Test(test), _) if test.truth(m)? => {}
+                (Action::Test(_), _) => return Ok(false),
+                (Action::Branch(enumerate), []) => return enumerate(m, next),
+                (Action::Branch(enumerate), rest) => return enumerate(m, &|m| run_all(rest, m, next)),
+            }
+        }
+        next(m)
+    };
+    let is_done = run();
+    m.state.undo(mark);
+    is_done
+}
+
+fn conjunction(location: Location, actions: Vec<Action>) -> Action {
+    if actions.iter().any(|action| matches!(action, Action::Branch(_))) {
+        return Action::branch(location, move |m, next| run_all(&actions, m, next));
+    }
+    let tests =
+        actions.into_iter().filter_map(|action| if let Action::Test(test) = action { Some(test) } else { None });
+    Action::Test(junction(location, false, tests.collect()))
+}
+
+/// Returns the action for a choice between the solutions that `enumerate` finds. Once every variable is assigned, the
+/// choice is only a test, and has at most one solution.
+fn choice(
+    location: Location,
+    enumerate: impl Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync + 'static,
+) -> Action {
+    Action::branch(location, move |m, next| {
+        if m.state.is_complete() {
+            return Ok(enumerate(m, &|_| Ok(true))? && next(m)?);
+        }
+        enumerate(m, next)
+    })
+}
+
+/// Returns the action that runs the first of `arms` whose guard is true.
+fn selection(location: Location, arms: Vec<(Code, Action)>) -> Action {
+    if arms.iter().any(|(_, action)| matches!(action, Action::Branch(_))) {
+        return Action::branch(location, move |m, next| select(m, &arms)?.run(m, next));
+    }
+    let test = |(guard, action)| if let Action::Test(test) = action { Some((guard, test)) } else { None };
+    let arms: Vec<_> = arms.into_iter().filter_map(test).collect();
+    Action::Test(Code::at(location, move |m| select(m, &arms)?.run(m)))
+}
+
+#[inline(always)]
+fn select<'a, T>(m: &mut Machine, arms: &'a [(Code, T)]) -> Eval<&'a T> {
+    for (guard, result) in arms {
+        if guard.truth(m)? {
+            return Ok(result);
+        }
+    }
+    Err(m.fail(NO_CASE))
+}
+
+impl<'s> Compiler<'s> {
+    /// Compiles the conjunction of `parts` as the initial predicate or the next-state relation with this name.
+    pub(crate) fn relation(&mut self, name: &Arc<str>, parts: &[Scoped<'s>], goal: Goal) -> Action {
+        let location = parts.first().map(|part| part.term.location).unwrap_or_default();
+        if goal == Goal::Successors {
+            self.labels.push(Label { name: name.clone(), location, is_innermost: true });
+        }
+        let compile = |own: &mut Self| parts.iter().map(|part| own.alternative(*part, Mode::new(goal))).collect();
+        conjunction(location, self.in_new_epoch(false, compile))
+    }
+
+    pub(super) fn action(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
+        if let Err(code) = self.count_term(t) {
+            return Action::Test(code);
+        }
+        if self.level(t) < mode.goal.level() {
+            return Action::Test(if mode.goal == Goal::Successors { self.guard(t) } else { self.value(t) });
+        }
+        let (location, always) = (t.term.location, || Code::Constant(ValueId::TRUE));
+        match &t.term.kind {
+            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.referenced_action(t, mode),
+            TermKind::Builtin(builtin, operands) => self.builtin_action(t, *builtin, operands, mode),
+            TermKind::Exists(binders, body) => {
+                let (bounds, body) = self.bounds(t, binders, body);
+                let body = self.alternative(body, mode);
+                choice(location, move |m, next| bounds.any(m, |m| body.run(m, next)))
+            }
+            TermKind::ForAll(binders, body) => self.universal_action(t, binders, body, mode.inner()),
+            TermKind::Case(arms, other) => {
+                let mode = Mode { is_outermost: false, ..mode };
+                let arm =
+                    |(guard, result): &'s (Term, Term)| (self.value(t.with(guard)), self.action(t.with(result), mode));
+                let mut arms: Vec<_> = arms.iter().map(arm).collect();
+                arms.extend(other.as_deref().map(|other| (always(), self.action(t.with(other), mode))));
+                selection(location, arms)
+            }
+            _ => Action::Test(self.value(t)),
+        }
+    }
+
+    fn builtin_action(&mut self, t: Scoped<'s>, builtin: Builtin, operands: &'s [Term], mode: Mode) -> Action {
+        let (location, operand) = (t.term.location, |at: usize| t.with(&operands[at]));
+        let (nested, always) = (Mode { is_outermost: false, ..mode }, || Code::Constant(ValueId::TRUE));
+        let is_assignment = matches!(builtin, Builtin::Equal | Builtin::In | Builtin::SubsetOrEqual);
+        if let Some(variable) = is_assignment.then(|| self.target(operand(0), mode.goal)).flatten() {
+            return match builtin {
+                Builtin::Equal => Action::Test(self.assignment(t, variable, operand(1), mode.goal)),
+                _ => self.choice(t, variable, operand(1), builtin == Builtin::SubsetOrEqual),
+            };
+        }
+        match builtin {
+            Builtin::And => {
+                let (mut mode, mut actions) = (nested, Vec::new());
+                for part in operands.iter().map(|part| t.with(part)) {
+                    let action = self.action(part, mode);
+                    let is_branch = matches!(action, Action::Branch(_));
+                    actions.push(if is_branch { self.memoized_action(part, action, mode) } else { action });
+                    let is_unchanged = matches!(part.term.kind, TermKind::Builtin(Builtin::Unchanged, _));
+                    mode.is_unwritten &= is_unchanged || self.level(part) < Level::Action;
+                }
+                conjunction(location, actions)
+            }
+            Builtin::Or => {
+                let parts = operands.iter().map(|part| self.alternative(t.with(part), mode)).collect();
+                disjunction(location, parts)
+            }
+            Builtin::If | Builtin::Implies => match self.value(operand(0)) {
+                Code::Constant(ValueId::TRUE) => self.action(operand(1), nested),
+                condition => {
+                    let otherwise = operands.get(2).map_or(Action::Test(always()), |e| self.action(t.with(e), nested));
+                    if matches!(condition, Code::Constant(ValueId::FALSE)) {
+                        return otherwise;
+                    }
+                    selection(location, vec![(condition, self.action(operand(1), nested)), (always(), otherwise)])
+                }
+            },
+            _ if mode.goal == Goal::Initial => Action::Test(self.value(t)),
+            Builtin::Unchanged => Action::Test(self.keep_unchanged(operand(0))),
+            Builtin::ActionOrStutter => disjunction(
+                location,
+                vec![self.alternative(operand(0), mode), Action::Test(self.keep_unchanged(operand(1)))],
+            ),
+            Builtin::ActionAndChange => {
+                conjunction(location, vec![self.action(operand(0), nested), Action::Test(self.changed(operand(1)))])
+            }
+            Builtin::Compose => self.composition(location, operand(0), operand(1)),
+            _ => Action::Test(self.value(t)),
+        }
+    }
+
+    /// Compiles a local name, a call or a `LET` as an action.
+    fn referenced_action(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
+        let (call, named_count) = (self.callee(t), self.named_count);
+        if let Some((callee, arguments)) = call.clone().filter(|(callee, _)| callee.is_recursive) {
+            return self.call_action(t, callee, arguments, mode);
+        }
+        let (action, cells) = self.with_cells(|own| match own.unfold(t, mode.goal.level()) {
+            Some(body) => own.action(body, mode),
+            None => Action::Test(own.value(t)),
+        });
+        let action = match action {
+            Action::Test(test) => Action::Test(emptying(cells, test)),
+            action if cells.is_empty() => action,
+            action => Action::branch(t.term.location, move |m, next| {
+                m.empty_cells(&cells);
+                action.run(m, next)
+            }),
+        };
+        match call.and_then(|(callee, arguments)| Some((callee.definition?, arguments))).filter(|_| mode.is_outermost) {
+            Some((definition, arguments)) => {
+                self.labelled(t, definition, arguments, action, self.named_count == named_count)
+            }
+            None => action,
+        }
+    }
+
+    /// Makes `action` report its solutions under the name of `definition`, unless a call inside it names them.
+    fn labelled(
+        &mut self,
+        t: Scoped<'s>,
+        definition: &Definition,
+        arguments: &'s [Term],
+        action: Action,
+        is_innermost: bool,
+    ) -> Action {
+        (self.named_count, self.labels[0].is_innermost) = (self.named_count + 1, false);
+        let own = Label { name: definition.name.clone(), location: definition.body.location, is_innermost };
+        let known = self.labels.iter().position(|label| label.location == own.location && label.name == own.name);
+        let label = known.unwrap_or(self.labels.len()) as u32;
+        self.labels.extend(known.is_none().then_some(own));
+        let argument = |argument: &'s Term| {
+            let summary = self.summary(t.with(argument));
+            (summary.level < Level::Action && !summary.is_impure).then(|| self.value(t.with(argument)))
+        };
+        let arguments: Vec<_> = arguments.iter().map(argument).collect();
+        Action::Branch(Box::new(move |m, next| {
+            let outer = std::mem::replace(&mut m.state.label, label);
+            let is_done = if m.memo.is_tracing { trace(m, &arguments, &action, next) } else { action.run(m, next) };
+            // After an error, the label stays as the name of the action that failed.
+            m.state.label = if is_done.is_ok() { outer } else { m.state.label };
+            is_done
+        }))
+    }
+
+    /// Compiles `\A x \in S : A`, which is the conjunction of the actions for all elements.
+    fn universal_action(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, mode: Mode) -> Action {
+        let ((bounds, body), frame) = self.framed(|own| {
+            let (bounds, body) = own.bounds(t, binders, body);
+            (bounds, own.action(body, mode))
+        });
+        let body = match body {
+            Action::Test(test) => {
+                let all = move |m: &mut Machine| Ok(ValueId::boolean(!bounds.any(m, |m| Ok(!test.truth(m)?))?));
+                return Action::Test(Code::at(t.term.location, all));
+            }
+            body => body,
+        };
+        // The body for one element is still running while the body for the next one starts, so each has its own frame.
+        fn run(
+            m: &mut Machine,
+            frames: &[Vec<ValueId>],
+            frame: &crate::machine::Frame,
+            body: &Action,
+            next: Continuation<'_>,
+        ) -> Eval<bool> {
+            let Some((first, rest)) = frames.split_first() else { return next(m) };
+            m.descend()?;
+            frame.preserve(m, |m| {
+                m.locals[frame.locals.clone()].copy_from_slice(first);
+                body.run(m, &|m| run(m, rest, frame, body, next))
+            })
+        }
+        Action::branch(t.term.location, move |m, next| {
+            let mut frames = Vec::new();
+            bounds.any(m, |m| {
+                frames.push(m.locals[frame.locals.clone()].to_vec());
+                Ok(false)
+            })?;
+            run(m, &frames, &frame, &body, next)
+        })
+    }
+
+    /// Compiles one alternative of a choice, with a memo table if it can have one.
+    fn alternative(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
+        let action = self.action(t, mode);
+        self.memoized_action(t, action, mode)
+    }
+
+    fn memoized_action(&mut self, t: Scoped<'s>, action: Action, mode: Mode) -> Action {
+        let Some(site) = mode.is_unwritten.then(|| self.site(t)).flatten() else { return action };
+        Action::Branch(Box::new(move |m, next| {
+            if m.skips(&site) || !m.state.trail.is_empty() || m.memo.is_tracing {
+                return action.run(m, next);
+            }
+            match m.look_up(&site, true).or_else(|hash| record(m, &site, hash, &action))? {
+                0 => Ok(false),
+                offset => replay(m, offset as usize, next),
+            }
+        }))
+    }
+}
+
+fn disjunction(location: Location, parts: Vec<Action>) -> Action {
+    choice(location, move |m, next| {
+        for part in &parts {
+            m.work += 1;
+            if part.run(m, next)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    })
+}
+
+/// Runs `action` with the text of its arguments in [`Machine::traced_arguments`].
+#[cold]
+fn trace(m: &mut Machine, arguments: &[Option<Code>], action: &Action, next: Continuation<'_>) -> Eval<bool> {
+    let mut texts = Vec::new();
+    for argument in arguments {
+        let value = argument.as_ref().map(|code| m.catch(|m| code.forced(m))).transpose()?;
+        texts.push(value.and_then(Result::ok).map_or_else(|| "…".to_owned(), |value| m.excerpt(value)));
+    }
+    let outer = std::mem::replace(&mut m.traced_arguments, texts);
+    let is_done = action.run(m, next);
+    m.traced_arguments = outer;
+    is_done
+}
+
+/// Enumerates `action`, stores its solutions, and returns their offset in the memo tables' outcomes, or 0 for none.
+///
+/// The solutions are encoded as their total length, and then for each: the label, the weight, the number of writes, the
+/// halves of the words of the unassigned variables, and the slot and value of each write.
+fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action) -> Eval<u32> {
+    let (lookup, start) = (m.begin(hash), m.memo.pending.len());
+    let weight = std::mem::replace(&mut m.state.weight, 1);
+    let result = action.run(m, &|m| {
+        let (state, pending) = (&m.state, &mut m.memo.pending);
+        pending.extend([state.label, state.weight, state.trail.len() as u32]);
+        state.unassigned.iter().for_each(|word| pending.extend([*word as u32, (word >> 32) as u32]));
+        state.trail.iter().for_each(|slot| pending.extend([*slot, state.values[2 * *slot as usize + NEXT].0]));
+        m.check_size((m.memo.pending.len() - start) as u64 / 64).map(|()| false)
+    });
+    m.state.weight = weight;
+    let offset = result.map(|_| m.memo.store_pending(start));
+    m.memo.pending.truncate(start);
+    m.end(site, lookup, offset.as_ref().ok().copied(), true);
+    offset
+}
+
+/// Calls `next` for each solution that [`record`] has stored at `offset`.
+#[inline(always)]
+fn replay(m: &mut Machine, offset: usize, next: Continuation<'_>) -> Eval<bool> {
+    let (mut at, end) = (offset + 1, offset + 1 + m.memo.outcomes[offset] as usize);
+    let (mark, outer, words) = (m.state.mark(), m.state.label, m.state.unassigned.len());
+    while at < end {
+        let ([label, weight, count], rest) =
+            m.memo.outcomes[at..].split_first_chunk().expect("a solution has a header");
+        let (unassigned, writes) = rest.as_chunks().0[..words + *count as usize].split_at(words);
+        (m.state.label, m.state.weight) = (*label, m.state.weight.saturating_mul(*weight));
+        for (word, [low, high]) in unassigned.iter().enumerate() {
+            m.state.mark_assigned(word, !(u64::from(*high) << 32 | u64::from(*low)));
+        }
+        writes.iter().for_each(|[slot, value]| m.state.write(*slot as usize, ValueId(*value)));
+        at += 3 + 2 * (words + writes.len());
+        let is_done = next(m);
+        m.state.undo(mark);
+        if is_done? {
+            return Ok(true);
+        }
+    }
+    m.state.label = outer;
+    Ok(false)
+}

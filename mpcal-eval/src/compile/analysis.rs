@@ -1,0 +1,261 @@
+//! Facts about terms that do not depend on their scope: level, effects, size, free names, recursion and use counts.
+
+use std::rc::Rc;
+
+use foldhash::{HashMap, HashSet};
+
+use crate::library::{self, Effect};
+use crate::spec::{Builtin, DefinitionId, LocalId, Spec, Term, TermKind};
+
+/// The level of a term, as TLA+ defines it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Level {
+    #[default]
+    Constant,
+    State,
+    Action,
+    Temporal,
+}
+
+/// The properties of a term that are the union of those of its parts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Summary {
+    pub(super) level: Level,
+    /// `true` if every evaluation must happen, because of a side effect or a result that varies.
+    pub(super) is_impure: bool,
+    /// `true` if a part is evaluated in the next state, even inside `ENABLED`.
+    pub(super) has_prime: bool,
+    /// `true` if the term contains a loop or a recursion.
+    pub(super) has_loop: bool,
+    /// `true` if the term reads a local that is assigned at run time. Only a scope can set this.
+    pub(super) has_locals: bool,
+    /// The number of nodes with all calls inlined, up to [`MAX_SIZE`].
+    pub(super) size: u32,
+}
+
+const MAX_SIZE: u32 = 1000;
+
+impl Summary {
+    pub(super) fn is_constant(self) -> bool {
+        self.level == Level::Constant && !self.is_impure && !self.has_locals
+    }
+
+    pub(super) fn join(self, other: Self) -> Self {
+        Self {
+            level: self.level.max(other.level),
+            is_impure: self.is_impure || other.is_impure,
+            has_prime: self.has_prime || other.has_prime,
+            has_loop: self.has_loop || other.has_loop,
+            has_locals: self.has_locals || other.has_locals,
+            size: (self.size + other.size).min(MAX_SIZE),
+        }
+    }
+}
+
+/// The summary of a term without its free names, and those names.
+pub(super) struct TermFacts {
+    pub(super) summary: Summary,
+    pub(super) free: Vec<LocalId>,
+}
+
+/// The facts about all definitions of a specification, and a cache of those about its terms.
+pub(super) struct Analysis {
+    definitions: Vec<Summary>,
+    is_recursive: Vec<bool>,
+    /// The names that may be evaluated more than once each time that they are bound.
+    reused: HashSet<LocalId>,
+    /// The facts about terms, by their addresses.
+    terms: HashMap<usize, Rc<TermFacts>>,
+}
+
+pub(super) fn address(term: &Term) -> usize {
+    std::ptr::from_ref(term).addr()
+}
+
+/// Calls `visit` on each name that the term itself binds.
+fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
+    match &term.kind {
+        TermKind::Lambda(names, _) => names.iter().copied().for_each(visit),
+        TermKind::Let(definitions, _) => {
+            for (id, definition) in definitions {
+                visit(*id);
+                definition.parameters.iter().for_each(|parameter| visit(parameter.id));
+            }
+        }
+        TermKind::Except(_, updates) => updates.iter().for_each(|update| visit(update.old)),
+        TermKind::ForAll(binders, _)
+        | TermKind::Exists(binders, _)
+        | TermKind::Map(binders, _)
+        | TermKind::Function(binders, _) => binders.iter().flat_map(|b| &b.names).copied().for_each(visit),
+        TermKind::Choose(binder, _) | TermKind::Filter(binder, _) => binder.names.iter().copied().for_each(visit),
+        _ => {}
+    }
+}
+
+/// Returns `true` for a quantifier or another form that evaluates its body for each element of a set.
+pub(super) fn is_loop(term: &Term) -> bool {
+    use TermKind::{Choose, Exists, Filter, ForAll, Function, Map};
+    matches!(term.kind, ForAll(..) | Exists(..) | Map(..) | Function(..) | Choose(..) | Filter(..))
+}
+
+fn callees(term: &Term, found: &mut Vec<usize>) {
+    if let TermKind::Call(id, _) = term.kind {
+        found.push(id.0 as usize);
+    }
+    term.each_child(|child| callees(child, found));
+}
+
+impl Analysis {
+    pub(super) fn new(spec: &Spec) -> Self {
+        let count = spec.definitions.len();
+        let (definitions, is_recursive) = (vec![Summary::default(); count], vec![false; count]);
+        let mut own = Self { definitions, is_recursive, reused: HashSet::default(), terms: HashMap::default() };
+        let (mut edges, mut callers) = (vec![Vec::new(); count], vec![Vec::new(); count]);
+        for (at, definition) in spec.definitions.iter().enumerate() {
+            callees(&definition.body, &mut edges[at]);
+            edges[at].sort_unstable();
+            edges[at].dedup();
+            edges[at].iter().for_each(|callee| callers[*callee].push(at));
+            let mut depths = definition.parameters.iter().map(|parameter| (parameter.id, (0, false))).collect();
+            own.count_uses(&definition.body, 0, &mut depths);
+        }
+        // Callees come before their callers. The definitions that remain are recursive, or call one that is.
+        let mut waiting: Vec<_> = edges.iter().map(Vec::len).collect();
+        let mut ready: Vec<_> = (0..count).filter(|at| waiting[*at] == 0).collect();
+        while let Some(at) = ready.pop() {
+            own.definitions[at] = own.summarize(spec, &spec.definitions[at].body);
+            for caller in &callers[at] {
+                waiting[*caller] -= 1;
+                ready.extend((waiting[*caller] == 0).then_some(*caller));
+            }
+        }
+        let mut changed: Vec<_> = (0..count).filter(|at| waiting[*at] > 0).collect();
+        for at in &changed {
+            let (mut seen, mut stack) = (HashSet::default(), edges[*at].clone());
+            while let Some(next) = stack.pop() {
+                if waiting[next] > 0 && seen.insert(next) {
+                    stack.extend(&edges[next]);
+                }
+            }
+            own.is_recursive[*at] = seen.contains(at);
+        }
+        while let Some(at) = changed.pop() {
+            let summary = Summary { has_loop: true, size: MAX_SIZE, ..own.summarize(spec, &spec.definitions[at].body) };
+            let summary = if own.is_recursive[at] { summary } else { own.summarize(spec, &spec.definitions[at].body) };
+            let summary = Summary { size: summary.size, ..summary.join(own.definitions[at]) };
+            if std::mem::replace(&mut own.definitions[at], summary) != summary {
+                changed.extend(&callers[at]);
+            }
+        }
+        own
+    }
+
+    /// Records the names that `term` may evaluate repeatedly. `depth` is the number of enclosing loops and operator
+    /// bodies, and `bound` maps each name to the depth of its binder and to `true` once it has been used.
+    fn count_uses(&mut self, term: &Term, depth: u32, bound: &mut HashMap<LocalId, (u32, bool)>) {
+        match &term.kind {
+            TermKind::Local(id, _) => {
+                let (own, was_used) = bound.entry(*id).or_default();
+                if std::mem::replace(was_used, true) || depth > *own {
+                    self.reused.insert(*id);
+                }
+            }
+            TermKind::Let(definitions, body) => {
+                bound.extend(definitions.iter().map(|(id, _)| (*id, (depth, false))));
+                for (_, definition) in definitions {
+                    let inner = depth + u32::from(!definition.parameters.is_empty());
+                    bound.extend(definition.parameters.iter().map(|parameter| (parameter.id, (inner, false))));
+                    self.count_uses(&definition.body, inner, bound);
+                }
+                return self.count_uses(body, depth, bound);
+            }
+            TermKind::Lambda(names, body) => {
+                bound.extend(names.iter().map(|id| (*id, (depth + 1, false))));
+                return self.count_uses(body, depth + 1, bound);
+            }
+            _ => {}
+        }
+        term.each_child(|child| self.count_uses(child, depth + u32::from(is_loop(term)), bound));
+    }
+
+    fn summarize(&self, spec: &Spec, term: &Term) -> Summary {
+        let mut parts = Summary::default();
+        term.each_child(|child| parts = parts.join(self.summarize(spec, child)));
+        self.complete(spec, term, parts)
+    }
+
+    /// Returns the summary of a term, given that of its direct subterms.
+    fn complete(&self, spec: &Spec, term: &Term, parts: Summary) -> Summary {
+        let node = Summary { size: 1, has_loop: is_loop(term), ..Summary::default() };
+        let primed = |level| Summary { level, has_prime: true, ..node };
+        parts.join(match &term.kind {
+            TermKind::Variable(_) => Summary { level: Level::State, ..node },
+            TermKind::Call(id, _) => match self.definition(*id) {
+                // TLC evaluates a constant definition once, even if its value is random.
+                callee if callee.level == Level::Constant && spec.definitions[id.0 as usize].parameters.is_empty() => {
+                    node
+                }
+                callee => callee.join(node),
+            },
+            TermKind::Builtin(Builtin::Enabled, _) => {
+                return Summary { level: Level::State, has_loop: true, ..parts.join(primed(Level::State)) }
+            }
+            TermKind::Builtin(
+                Builtin::Prime
+                | Builtin::Unchanged
+                | Builtin::Compose
+                | Builtin::ActionOrStutter
+                | Builtin::ActionAndChange,
+                _,
+            ) => primed(Level::Action),
+            TermKind::Builtin(
+                Builtin::Always
+                | Builtin::Eventually
+                | Builtin::LeadsTo
+                | Builtin::WeakFairness
+                | Builtin::StrongFairness,
+                _,
+            ) => primed(Level::Temporal),
+            TermKind::Builtin(Builtin::Native(id), _) => match library::native(*id).effect {
+                Effect::Cheap => node,
+                Effect::Pure => Summary { has_loop: true, ..node },
+                Effect::Impure => Summary { is_impure: true, ..node },
+                Effect::Stateful => Summary { is_impure: true, level: Level::State, ..node },
+            },
+            _ => node,
+        })
+    }
+
+    pub(super) fn definition(&self, id: DefinitionId) -> Summary {
+        self.definitions[id.0 as usize]
+    }
+
+    pub(super) fn is_recursive(&self, id: DefinitionId) -> bool {
+        self.is_recursive[id.0 as usize]
+    }
+
+    pub(super) fn is_reused(&self, id: LocalId) -> bool {
+        self.reused.contains(&id)
+    }
+
+    pub(super) fn term(&mut self, spec: &Spec, term: &Term) -> Rc<TermFacts> {
+        if let Some(facts) = self.terms.get(&address(term)) {
+            return facts.clone();
+        }
+        let (mut parts, mut free) = (Summary::default(), Vec::new());
+        term.each_child(|child| {
+            let facts = self.term(spec, child);
+            parts = parts.join(facts.summary);
+            free.extend(&facts.free);
+        });
+        if let TermKind::Local(id, _) = term.kind {
+            free.push(id);
+        }
+        free.sort_unstable();
+        free.dedup();
+        each_bound(term, |id| free.retain(|name| *name != id));
+        let facts = Rc::new(TermFacts { summary: self.complete(spec, term, parts), free });
+        self.terms.insert(address(term), facts.clone());
+        facts
+    }
+}

@@ -1,0 +1,142 @@
+//! Assignments: the conjuncts `x' = e` and `x' \in S` of an action, and `x = e` and `x \in S` of an initial predicate.
+//!
+//! The right-hand side `[x EXCEPT ![i] = e]` is applied in place, so it reads and writes only the slots below `x[i]`.
+
+use super::action::{Action, Goal};
+use super::builtins::push_forced;
+use super::scope::emptying;
+use super::{Compiler, Scoped};
+use crate::machine::{Code, Eval, Machine, NEXT};
+use crate::spec::{Builtin, TermKind};
+use crate::value::{Symbolic, ValueId};
+
+/// One compiled clause of an `EXCEPT`.
+pub(super) struct CompiledUpdate {
+    pub(super) keys: Vec<Code>,
+    /// The local that holds `@`.
+    pub(super) old: u32,
+    pub(super) value: Code,
+}
+
+impl CompiledUpdate {
+    /// Runs `work` with the range of the stack that holds the keys.
+    #[inline(always)]
+    pub(super) fn with_keys<T>(
+        &self,
+        m: &mut Machine,
+        work: impl FnOnce(&mut Machine, [usize; 2]) -> Eval<T>,
+    ) -> Eval<T> {
+        let start = push_forced(m, &self.keys)?;
+        let result = work(m, [start, start + self.keys.len()]);
+        m.stack.truncate(start);
+        result
+    }
+
+    #[inline(always)]
+    pub(super) fn new_value(&self, m: &mut Machine, old: ValueId) -> Eval {
+        m.locals[self.old as usize] = old;
+        self.value.forced(m)
+    }
+}
+
+#[inline(always)]
+fn mark_assigned(m: &mut Machine, variable: usize) {
+    m.state.mark_assigned(variable / 64, 1 << (variable % 64));
+}
+
+/// Returns the value that `variable` has been assigned.
+fn assigned_value(m: &mut Machine, variable: usize) -> Eval {
+    let side = std::mem::replace(&mut m.state.side, NEXT);
+    let value = m.variable(variable);
+    m.state.side = side;
+    value
+}
+
+impl<'s> Compiler<'s> {
+    /// Returns the variable that a formula with the left-hand side `t` assigns, if there is one.
+    pub(super) fn target(&mut self, t: Scoped<'s>, goal: Goal) -> Option<usize> {
+        if goal == Goal::Initial {
+            return self.variable_of(t);
+        }
+        let (head, _) = self.with_cells(|own| own.head(t));
+        let TermKind::Builtin(Builtin::Prime, operand) = &head.term.kind else { return None };
+        self.variable_of(head.with(&operand[0]))
+    }
+
+    /// Compiles the formula `t`, which equates `variable` with `value`.
+    pub(super) fn assignment(&mut self, t: Scoped<'s>, variable: usize, value: Scoped<'s>, goal: Goal) -> Code {
+        let update = (goal != Goal::Initial).then(|| self.update_in_place(variable, value)).flatten();
+        let value = self.value(value);
+        Code::at(t.term.location, move |m| {
+            if m.state.is_assigned(variable) {
+                let (assigned, value) = (assigned_value(m, variable)?, value.run(m)?);
+                return m.equal(assigned, value).map(ValueId::boolean);
+            }
+            match &update {
+                Some(update) => _ = update.run(m)?,
+                None => value.run(m).and_then(|value| m.write_node(variable, value))?,
+            }
+            mark_assigned(m, variable);
+            Ok(ValueId::TRUE)
+        })
+    }
+
+    /// Compiles code that changes the next value of `variable` from its current value to `value`. Returns `None` unless
+    /// `value` is the variable, an `EXCEPT` of it, or a choice with such a branch.
+    fn update_in_place(&mut self, variable: usize, value: Scoped<'s>) -> Option<Code> {
+        let (code, cells) = self.with_cells(|own| {
+            let t = own.head(value);
+            own.count_term(t).ok()?;
+            let branch = &mut |own: &mut Self, t: Scoped<'s>| {
+                own.update_in_place(variable, t).unwrap_or_else(|| {
+                    let value = own.value(t);
+                    Code::new(move |m| {
+                        value.run(m).and_then(|value| m.write_node(variable, value)).map(|()| ValueId::TRUE)
+                    })
+                })
+            };
+            match &t.term.kind {
+                TermKind::Variable(own_variable) if *own_variable == variable => Some(Code::Constant(ValueId::TRUE)),
+                TermKind::Builtin(Builtin::If, operands) => Some(own.conditional(t, operands, branch)),
+                TermKind::Case(arms, other) => Some(own.case(t, arms, other.as_deref(), branch)),
+                TermKind::Except(base, updates) => {
+                    let (base, updates) = (own.update_in_place(variable, t.with(base))?, own.updates(updates, t.scope));
+                    let depth = updates.iter().map(|update| update.keys.len()).max().unwrap_or(0);
+                    own.update_depths[variable] = own.update_depths[variable].max(depth);
+                    Some(Code::at(t.term.location, move |m| {
+                        base.run(m)?;
+                        for update in &updates {
+                            update.with_keys(m, |m, keys| {
+                                m.update_variable(variable, keys, &|m, old| update.new_value(m, old))
+                            })?;
+                        }
+                        Ok(ValueId::TRUE)
+                    }))
+                }
+                _ => None,
+            }
+        });
+        code.map(|code| emptying(cells, code))
+    }
+
+    /// Compiles the formula `t`, which says that `variable` is an element of `set`, or a subset if `is_subset` is `true`.
+    pub(super) fn choice(&mut self, t: Scoped<'s>, variable: usize, set: Scoped<'s>, is_subset: bool) -> Action {
+        let (test, set) = (self.value(t), self.value(set));
+        Action::branch(t.term.location, move |m, next| {
+            if m.state.is_assigned(variable) {
+                return Ok(test.truth(m)? && next(m)?);
+            }
+            let set = set.run(m).and_then(|set| m.as_set(set))?;
+            let (set, mark) =
+                (if is_subset { m.store.symbolic(Symbolic::PowerSet, &[set]) } else { set }, m.state.mark());
+            m.any(set, |m, element| {
+                let is_done = m.write_node(variable, element).and_then(|()| {
+                    mark_assigned(m, variable);
+                    next(m)
+                });
+                m.state.undo(mark);
+                is_done
+            })
+        })
+    }
+}

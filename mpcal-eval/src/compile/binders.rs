@@ -1,0 +1,273 @@
+//! The forms that bind names to the elements of sets: quantifiers, `CHOOSE`, set comprehensions and functions.
+
+use std::sync::Arc;
+
+use super::analysis::Level;
+use super::scope::Scope;
+use super::{builtins, Compiler, Scoped};
+use crate::machine::{Closure, Code, ErrorKind, Eval, Machine, Pattern, Site};
+use crate::spec::{Binder, Dialect, Location, Term, TermKind};
+use crate::value::{Kind, Symbolic, ValueId};
+
+/// The compiled bounds of a quantifier.
+pub(super) struct Bounds(Vec<(Pattern, Code)>);
+
+impl Bounds {
+    /// Binds the names to each combination of elements and calls `visit`, until it returns `true`. Returns `true` if it
+    /// did. As in TLC, the first name changes fastest.
+    #[inline(always)]
+    pub(super) fn any(&self, m: &mut Machine, mut visit: impl FnMut(&mut Machine) -> Eval<bool>) -> Eval<bool> {
+        if let [(pattern, set)] = &self.0[..] {
+            let set = set.run(m)?;
+            return m.any(set, |m, element| {
+                pattern.bind(m, element)?;
+                visit(m)
+            });
+        }
+        let (mut few, mut many) = ([ValueId::NONE; 4], Vec::new());
+        let sets = few.get_mut(..self.0.len()).unwrap_or_else(|| {
+            many.resize(self.0.len(), ValueId::NONE);
+            &mut many
+        });
+        for ((_, code), set) in self.0.iter().zip(&mut *sets) {
+            *set = code.run(m)?;
+            if *set == m.store.empty_set {
+                return Ok(false);
+            }
+        }
+        self.nested(m, sets, &mut visit)
+    }
+
+    fn nested(
+        &self,
+        m: &mut Machine,
+        sets: &[ValueId],
+        visit: &mut impl FnMut(&mut Machine) -> Eval<bool>,
+    ) -> Eval<bool> {
+        let Some((last, others)) = sets.split_last() else { return visit(m) };
+        m.any(*last, |m, element| {
+            self.0[others.len()].0.bind(m, element)?;
+            if others.is_empty() {
+                visit(m)
+            } else {
+                self.nested(m, others, visit)
+            }
+        })
+    }
+}
+
+impl<'s> Compiler<'s> {
+    pub(super) fn pattern(&mut self, binder: &Binder, scope: &mut Scope) -> Pattern {
+        let mut names = Vec::new();
+        for id in &binder.names {
+            let local;
+            (local, *scope) = self.bind_local(*id, *scope);
+            names.push(Pattern::Name(local));
+        }
+        if binder.is_tuple {
+            Pattern::Tuple(names)
+        } else {
+            names.remove(0)
+        }
+    }
+
+    /// Compiles the binders of the term `t`, and returns them with `body` in their scope.
+    pub(super) fn bounds(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Bounds, Scoped<'s>) {
+        let mut scope = t.scope;
+        let bounds =
+            binders.iter().map(|binder| (self.pattern(binder, &mut scope), self.value(t.with(&binder.set)))).collect();
+        (Bounds(bounds), Scoped { term: body, scope })
+    }
+
+    /// Compiles the body of a loop. An expensive body has a memo table, because it often reads less than the whole loop.
+    fn loop_body(&mut self, body: Scoped<'s>) -> Code {
+        let is_call = matches!(body.term.kind, TermKind::Call(..));
+        if self.summary(body).has_loop && !is_call {
+            self.memoized_body(body)
+        } else {
+            self.value(body)
+        }
+    }
+
+    pub(super) fn binding_form(&mut self, t: Scoped<'s>) -> Code {
+        let location = t.term.location;
+        match &t.term.kind {
+            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => {
+                let is_exists = matches!(t.term.kind, TermKind::Exists(..));
+                let (bounds, body) = self.bounds(t, binders, body);
+                let body = self.loop_body(body);
+                Code::at(location, move |m| {
+                    Ok(ValueId::boolean(bounds.any(m, |m| Ok(body.truth(m)? == is_exists))? == is_exists))
+                })
+            }
+            TermKind::Map(binders, body) => {
+                let (bounds, body) = self.bounds(t, binders, body);
+                let body = self.loop_body(body);
+                Code::at(location, move |m| {
+                    let start = m.stack.len();
+                    bounds.any(m, |m| {
+                        let element = body.forced(m)?;
+                        m.stack.push(element);
+                        m.check_size((m.stack.len() - start) as u64 / 16).map(|()| false)
+                    })?;
+                    Ok(m.finish_set(start))
+                })
+            }
+            TermKind::Choose(binder, body) => self.choose(t, binder, body),
+            TermKind::Filter(binder, body) => self.filter(t, binder, body),
+            TermKind::Function(binders, body) => self.function(t, binders, body, false),
+            _ => self.value(t),
+        }
+    }
+
+    fn choose(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term) -> Code {
+        let (mut scope, location) = (t.scope, t.term.location);
+        let (pattern, set) = (self.pattern(binder, &mut scope), self.value(t.with(&binder.set)));
+        let may_warn = self.spec.dialect == Dialect::Rust && !self.summary(t).is_impure;
+        let body = self.loop_body(Scoped { term: body, scope });
+        Code::at(location, move |m| {
+            let (set, mut chosen) = (set.run(m)?, ValueId::NONE);
+            let holds = |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
+            let is_found = m.any(set, |m, element| {
+                chosen = element;
+                holds(m, element)
+            })?;
+            if !is_found {
+                let set = m.excerpt(set);
+                return Err(m.fail(format!("no element of {set} satisfies the condition of this CHOOSE")));
+            }
+            if may_warn && !matches!(chosen.kind(), Kind::Integer | Kind::Boolean) {
+                warn_if_order_matters(m, location, set, chosen, &holds)?;
+            }
+            Ok(chosen)
+        })
+    }
+
+    /// Compiles the body of a filter or function, and returns it with its index in [`Machine::closures`].
+    fn closure(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Arc<Closure>, usize) {
+        let ((pattern, code, mut facts), frame) = self.framed(|own| {
+            let (pattern, scope) = own.argument_pattern(binders, t.scope);
+            let body = Scoped { term: body, scope };
+            (pattern, own.loop_body(body), own.facts(body))
+        });
+        facts.locals.retain(|local| !frame.locals.contains(&(*local as usize)));
+        let closure = Arc::new(Closure { pattern, body: code, captured: facts.locals, cells: facts.cells, frame });
+        self.machine.closures.push(closure.clone());
+        (closure, self.machine.closures.len() - 1)
+    }
+
+    /// Returns the pattern for the argument of a function with these binders, and the scope of its body.
+    fn argument_pattern(&mut self, binders: &[Binder], mut scope: Scope) -> (Pattern, Scope) {
+        let mut patterns: Vec<_> = binders.iter().map(|binder| self.pattern(binder, &mut scope)).collect();
+        (if patterns.len() == 1 { patterns.remove(0) } else { Pattern::Tuple(patterns) }, scope)
+    }
+
+    fn domain(&mut self, t: Scoped<'s>, binders: &'s [Binder]) -> Code {
+        let mut sets: Vec<_> = binders.iter().map(|binder| self.value(t.with(&binder.set))).collect();
+        if sets.len() == 1 {
+            return sets.remove(0);
+        }
+        builtins::product(t.term.location, ValueId::SEQUENCE, sets)
+    }
+
+    fn filter(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term) -> Code {
+        let (set, summary) = (self.value(t.with(&binder.set)), self.summary(t));
+        let (closure, index) = self.closure(t, std::slice::from_ref(binder), body);
+        Code::at(t.term.location, move |m| {
+            let set = set.run(m).and_then(|set| m.as_set(set))?;
+            if !set.is_set() && !summary.is_impure && m.size(set).is_large() {
+                let items = m.capture(set, index);
+                return Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant));
+            }
+            let start = m.stack.len();
+            m.any(set, |m, element| {
+                closure.pattern.bind(m, element)?;
+                if closure.body.truth(m)? {
+                    m.stack.push(element);
+                }
+                Ok(false)
+            })?;
+            Ok(m.finish_sorted_set(start))
+        })
+    }
+
+    /// Compiles `[x \in S |-> body]`. The function is symbolic if `is_lazy` is `true`, if its domain is large, or if it
+    /// has no value at some point, because TLC evaluates a function only where it is applied.
+    pub(super) fn function(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, is_lazy: bool) -> Code {
+        let (domain, summary) = (self.domain(t, binders), self.summary(t));
+        let (closure, index) = self.closure(t, binders, body);
+        let tabulate = move |m: &mut Machine, domain| {
+            let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
+            m.any(domain, |m, key| {
+                closure.pattern.bind(m, key)?;
+                let value = closure.body.forced(m)?;
+                m.stack.push(value);
+                Ok(false)
+            })?;
+            Ok(m.finish_function(m.store.shape_of(domain), start))
+        };
+        Code::at(t.term.location, move |m| {
+            let domain = domain.run(m).and_then(|domain| m.as_set(domain))?;
+            if !is_lazy && (domain.is_set() || !m.size(domain).is_large()) {
+                match m.catch(|m| tabulate(m, domain))? {
+                    Ok(function) => return Ok(function),
+                    Err(error) if summary.is_impure || error.kind == ErrorKind::Assertion => return Err(m.raise(error)),
+                    Err(_) => {}
+                }
+            }
+            let items = m.capture(domain, index);
+            Ok(m.store.closure(Symbolic::Function, &items, summary.level > Level::Constant))
+        })
+    }
+
+    /// Compiles the value of the function `t` at the argument in the local `argument`.
+    pub(super) fn function_at(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, argument: u32) -> Code {
+        let domain = self.domain(t, binders);
+        let (pattern, scope) = self.argument_pattern(binders, t.scope);
+        let (body, facts) = (self.value(Scoped { term: body, scope }), self.facts(t));
+        let code = move |m: &mut Machine| {
+            let (key, domain) = (Code::Local(argument).forced(m)?, domain.run(m)?);
+            if !m.contains(domain, key)? {
+                let (key, domain) = (m.excerpt(key), m.excerpt(domain));
+                return Err(m.fail(format!("{key} is not in the domain of the function, which is {domain}")));
+            }
+            pattern.bind(m, key)?;
+            body.run(m)
+        };
+        if facts.summary.is_impure || !facts.summary.has_loop || facts.locals.len() >= Site::MAX_LOCALS {
+            return Code::new(code);
+        }
+        let locals = facts.locals.into_iter().chain([argument]).collect();
+        let site = Site { table: self.machine.memo.add_table(), locals };
+        Code::new(move |m| m.memoized(&site, &code))
+    }
+}
+
+/// Records a warning if another element satisfies a `CHOOSE`, and only the order of names puts `chosen` before it.
+fn warn_if_order_matters(
+    m: &mut Machine,
+    location: Location,
+    set: ValueId,
+    chosen: ValueId,
+    holds: &dyn Fn(&mut Machine, ValueId) -> Eval<bool>,
+) -> Eval<()> {
+    if !set.is_set() && m.size(set).is_large() || m.run.order_dependent.lock().contains_key(&location) {
+        return Ok(());
+    }
+    // The order of record fields decides which parts are compared, so any two records may be in another order.
+    let is_rival = |m: &Machine, other| match m.store.first_difference(chosen, other) {
+        Ok((one, _)) => matches!(one.kind(), Kind::String | Kind::Model) || m.store.is_record(chosen),
+        Err(_) => false,
+    };
+    let search = |m: &mut Machine| {
+        m.any(set, |m, other| {
+            let is_found = m.store.compare(chosen, other).is_lt() && is_rival(m, other) && holds(m, other)?;
+            if is_found {
+                let values = [m.excerpt(chosen), m.excerpt(other)];
+                m.run.order_dependent.lock().insert(location, values);
+            }
+            Ok(is_found)
+        })
+    };
+    m.catch(search).map(drop)
+}

@@ -1,0 +1,302 @@
+//! Uses of names: local names, inlined calls, and calls of subroutines.
+//!
+//! A recursive or large operator becomes a *subroutine*, which is compiled once and has its own memo table. Its value
+//! arguments are evaluated before the call, but an error in one is raised only if the parameter is used. Operator
+//! arguments are part of the code, so there is one subroutine for each combination of them.
+
+use std::sync::{Arc, OnceLock};
+
+use foldhash::HashMap;
+
+use super::action::{Action, Continuation, Mode};
+use super::analysis::{address, is_loop, Level};
+use super::scope::{Binding, Callee};
+use super::{Compiler, Scoped};
+use crate::machine::{Code, ErrorKind, Eval, Frame, Machine};
+use crate::spec::{Term, TermKind};
+
+/// The inlined size above which an operator becomes a subroutine.
+const MAX_INLINED_SIZE: u32 = 30;
+
+/// The largest number of subroutines for one operator that may be in compilation at once. A recursion that builds a new
+/// operator argument in each call is supported up to this depth.
+const MAX_SPECIALIZATIONS: usize = 12;
+
+/// The subroutines of a compilation.
+#[derive(Default)]
+pub(super) struct Instances {
+    values: HashMap<Key, Arc<Subroutine<Code>>>,
+    actions: HashMap<(Key, Mode), Arc<Subroutine<Action>>>,
+    /// The addresses of the bodies that are being compiled, innermost last.
+    open: Vec<usize>,
+}
+
+/// The identity of a subroutine: its operator, the scope of that operator, and the arguments that are passed by name.
+type Key = Vec<usize>;
+
+struct Subroutine<B> {
+    parameters: Vec<u32>,
+    is_recursive: bool,
+    /// The code and its frame. They are missing while a recursive call inside the body is compiled.
+    body: OnceLock<(B, Frame)>,
+}
+
+impl<B> Subroutine<B> {
+    /// Evaluates `arguments` and runs `work` on the body, with the parameters assigned.
+    #[inline(always)]
+    fn call<T>(&self, m: &mut Machine, arguments: &[Code], work: impl FnOnce(&mut Machine, &B) -> Eval<T>) -> Eval<T> {
+        let (body, frame) = self.body(m)?;
+        let start = m.stack.len();
+        for (argument, parameter) in arguments.iter().zip(&self.parameters) {
+            let value = m.argument(argument, *parameter)?;
+            m.stack.push(value);
+        }
+        let enter = |m: &mut Machine| {
+            self.parameters.iter().zip(&m.stack[start..]).for_each(|(local, value)| m.locals[*local as usize] = *value);
+            m.stack.truncate(start);
+            work(m, body)
+        };
+        if self.is_recursive {
+            m.descend()?;
+            m.work += 2;
+            frame.preserve(m, enter)
+        } else {
+            enter(m)
+        }
+    }
+
+    #[inline(always)]
+    fn body(&self, m: &mut Machine) -> Eval<&(B, Frame)> {
+        // Only constant folding can get here too early, and it gives up on this kind of error.
+        self.body.get().ok_or_else(|| m.fail_as(ErrorKind::Stopped, "the operator is not compiled yet"))
+    }
+}
+
+/// A call whose arguments are divided into those that are passed by name and those that are evaluated.
+struct CallPlan<'s> {
+    callee: Callee<'s>,
+    key: Key,
+    /// Each argument, with `true` if it is passed by name.
+    arguments: Vec<(Scoped<'s>, bool)>,
+}
+
+impl<'s> Compiler<'s> {
+    /// Compiles a local name, a call or a `LET` for its value.
+    pub(super) fn reference(&mut self, t: Scoped<'s>) -> Code {
+        if let Some((callee, arguments)) = self.callee(t) {
+            if callee.is_recursive || self.is_worth_sharing(t, &callee, arguments) {
+                return self.call_subroutine(t, callee, arguments);
+            }
+        } else if let TermKind::Local(id, _) = &t.term.kind {
+            let index = self.scopes.find(*id, t.scope);
+            match self.scopes.binding(index).clone() {
+                Binding::Local(_, Some(depth)) if depth < self.scopes.prime_depth => {
+                    let message =
+                        "a recursive operator can prime a parameter only if its argument is a variable or a constant";
+                    return Code::failing(t.term.location, message);
+                }
+                Binding::Local(local, _) => return Code::Local(local),
+                Binding::Value(value) => return Code::Constant(value),
+                Binding::Thunk(thunk) => return self.thunk(index, thunk),
+                Binding::Operator(_) => {}
+            }
+        }
+        self.scoped(|own| {
+            let body = own.unfold(t, Level::Temporal).expect("every other reference can be unfolded");
+            own.value(body)
+        })
+    }
+
+    /// Returns `true` if a call of a non-recursive operator should use a subroutine, and doing so keeps its meaning.
+    fn is_worth_sharing(&mut self, t: Scoped<'s>, callee: &Callee<'s>, arguments: &'s [Term]) -> bool {
+        let body = self.analysis.term(self.spec, callee.body.term).summary;
+        let may_be_evaluated = |argument: &'s Term| {
+            let summary = self.summary(t.with(argument));
+            let is_operator = matches!(argument.kind, TermKind::Lambda(..));
+            !is_operator && !summary.is_impure && (!body.has_prime || summary.level == Level::Constant)
+        };
+        let is_top_level = matches!(t.term.kind, TermKind::Call(..));
+        let is_shareable = callee.definition.is_some() && arguments.iter().all(may_be_evaluated);
+        // A `LET` operator may get its primes from the names around it.
+        is_shareable && body.size > MAX_INLINED_SIZE && (is_top_level || !self.summary(t).has_prime)
+    }
+
+    /// Decides how the arguments of a call are passed. Arguments at or above the level `by_name` are not evaluated.
+    fn plan(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term], by_name: Level) -> CallPlan<'s> {
+        let has_prime = self.analysis.term(self.spec, callee.body.term).summary.has_prime || by_name < Level::Action;
+        let (mut key, mut has_scope) = (vec![address(callee.body.term)], false);
+        if let TermKind::Local(id, _) = &t.term.kind {
+            key.push(self.scopes.find(*id, t.scope));
+            has_scope = true;
+        }
+        let mut plan = Vec::new();
+        for argument in arguments.iter().map(|argument| t.with(argument)) {
+            let identity = match (&argument.term.kind, has_prime.then(|| self.variable_of(argument)).flatten()) {
+                (TermKind::Lambda(..), _) => self.operator_identity(argument),
+                (_, Some(variable)) => vec![variable],
+                _ if self.level(argument) >= by_name.max(Level::Action) && by_name < Level::Temporal => self
+                    .passed_binding(argument)
+                    .map_or_else(|| self.operator_identity(argument), |index| vec![index, 0]),
+                _ => Vec::new(),
+            };
+            has_scope |= !identity.is_empty();
+            plan.push((argument, !identity.is_empty()));
+            key.extend([identity.len()].into_iter().chain(identity));
+        }
+        key.push(if has_scope { self.scopes.epoch as usize } else { usize::MAX });
+        CallPlan { callee, key, arguments: plan }
+    }
+
+    /// Returns the variable that `t` stands for, if it is one.
+    pub(super) fn variable_of(&mut self, t: Scoped<'s>) -> Option<usize> {
+        let (head, _) = self.with_cells(|own| own.head(t));
+        let TermKind::Variable(variable) = head.term.kind else { return None };
+        Some(variable)
+    }
+
+    /// Compiles the subroutine for `plan`. `register` makes it known before `compile` compiles its body.
+    fn instantiate<B>(
+        &mut self,
+        plan: &CallPlan<'s>,
+        register: impl FnOnce(&mut Instances, Arc<Subroutine<B>>),
+        compile: impl FnOnce(&mut Self, Scoped<'s>) -> B,
+    ) -> Option<Arc<Subroutine<B>>> {
+        let CallPlan { callee, key, arguments } = plan;
+        if self.instances.open.iter().filter(|open| **open == key[0]).count() >= MAX_SPECIALIZATIONS {
+            return None;
+        }
+        self.instances.open.push(key[0]);
+        let ((subroutine, body), frame) = self.framed(|own| {
+            let (mut scope, mut parameters) = (callee.body.scope, Vec::new());
+            for (id, (argument, is_by_name)) in callee.parameters.iter().zip(arguments) {
+                if *is_by_name {
+                    scope = own.bind_by_name(*id, *argument, scope, Level::Constant);
+                } else {
+                    let is_derived = callee.is_recursive && own.level(*argument) > Level::Constant;
+                    let binding = Binding::Local(own.new_local(), is_derived.then_some(own.scopes.prime_depth));
+                    parameters.push(own.machine.locals.len() as u32 - 1);
+                    scope = own.scopes.bind(*id, binding, scope);
+                }
+            }
+            let subroutine =
+                Arc::new(Subroutine { parameters, is_recursive: callee.is_recursive, body: OnceLock::new() });
+            register(&mut own.instances, subroutine.clone());
+            (subroutine, compile(own, Scoped { term: callee.body.term, scope }))
+        });
+        self.instances.open.pop();
+        let _ = subroutine.body.set((body, frame));
+        Some(subroutine)
+    }
+
+    fn evaluated_arguments(&mut self, plan: &CallPlan<'s>) -> Vec<Code> {
+        plan.arguments.iter().filter(|(_, is_by_name)| !is_by_name).map(|(argument, _)| self.value(*argument)).collect()
+    }
+
+    fn call_subroutine(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term]) -> Code {
+        let plan = self.plan(t, callee, arguments, Level::Temporal);
+        let is_function = plan.callee.is_recursive && arguments.is_empty();
+        let compile = |own: &mut Self, body: Scoped<'s>| match &body.term.kind {
+            // The body may use the function as a whole, so its value must not need the body.
+            TermKind::Function(binders, value) if is_function => own.function(body, binders, value, true),
+            _ => own.memoized_body(body),
+        };
+        let register = |all: &mut Instances, subroutine| _ = all.values.insert(plan.key.clone(), subroutine);
+        let known = self.instances.values.get(&plan.key).cloned();
+        let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, compile)) else {
+            return too_deep(t);
+        };
+        let arguments = self.evaluated_arguments(&plan);
+        Code::at(t.term.location, move |m| subroutine.call(m, &arguments, |m, body| body.run(m)))
+    }
+
+    /// Compiles the body of a subroutine or a loop, with a memo table unless it has one already.
+    pub(super) fn memoized_body(&mut self, body: Scoped<'s>) -> Code {
+        let code = self.value(body);
+        if is_loop(body.term) || !matches!(code, Code::Function(_)) {
+            return code;
+        }
+        self.memoized(body, code)
+    }
+
+    /// Compiles `function[key]` as a call if `function` names a function definition that is better evaluated at one point.
+    pub(super) fn apply_definition(&mut self, mut function: Scoped<'s>, key: Scoped<'s>) -> Option<Code> {
+        let (callee, binders, value) = loop {
+            if !matches!(&function.term.kind, TermKind::Call(_, none) | TermKind::Local(_, none) if none.is_empty()) {
+                return None;
+            }
+            if let Some((callee, _)) = self.callee(function) {
+                if let TermKind::Function(binders, value) = &callee.body.term.kind {
+                    break (callee, binders, value);
+                }
+            }
+            function = self.unfold(function, Level::Temporal)?;
+        };
+        let summary = self.summary(function);
+        if !callee.is_recursive && (summary.is_constant() || summary.is_impure) {
+            return None;
+        }
+        let mut plan = self.plan(function, callee, &[], Level::Temporal);
+        plan.key.push(0);
+        let (body, is_recursive) = (plan.callee.body, plan.callee.is_recursive);
+        let subroutine = match self.instances.values.get(&plan.key) {
+            Some(known) => known.clone(),
+            None if self.instances.open.iter().filter(|open| **open == plan.key[0]).count() >= MAX_SPECIALIZATIONS => {
+                return Some(too_deep(function));
+            }
+            None => {
+                self.instances.open.push(plan.key[0]);
+                let ((subroutine, code), frame) = self.framed(|own| {
+                    let parameter = own.new_local();
+                    let subroutine =
+                        Arc::new(Subroutine { parameters: vec![parameter], is_recursive, body: OnceLock::new() });
+                    own.instances.values.insert(plan.key.clone(), subroutine.clone());
+                    (subroutine, own.function_at(body, binders, value, parameter))
+                });
+                self.instances.open.pop();
+                let _ = subroutine.body.set((code, frame));
+                subroutine
+            }
+        };
+        let arguments = [self.value(key)];
+        Some(Code::at(key.term.location, move |m| subroutine.call(m, &arguments, |m, body| body.run(m))))
+    }
+
+    /// Compiles a call of a recursive operator as an action.
+    pub(super) fn call_action(
+        &mut self,
+        t: Scoped<'s>,
+        callee: Callee<'s>,
+        arguments: &'s [Term],
+        mode: Mode,
+    ) -> Action {
+        let (plan, mode) = (self.plan(t, callee, arguments, mode.goal.level()), mode.inner());
+        let key = (plan.key.clone(), mode);
+        let known = self.instances.actions.get(&key).cloned();
+        let register = |all: &mut Instances, subroutine| _ = all.actions.insert(key, subroutine);
+        let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, |own, body| own.action(body, mode)))
+        else {
+            return Action::Test(too_deep(t));
+        };
+        let arguments = self.evaluated_arguments(&plan);
+        Action::branch(t.term.location, move |m, next| {
+            // The rest of the action belongs to the caller, so it runs with the caller's locals.
+            let frame = &subroutine.body(m)?.1;
+            let (locals, cells) = (m.locals[frame.locals.clone()].to_vec(), m.cells[frame.cells.clone()].to_vec());
+            let resume: Continuation<'_> = &|m| {
+                frame.preserve(m, |m| {
+                    m.locals[frame.locals.clone()].copy_from_slice(&locals);
+                    m.cells[frame.cells.clone()].copy_from_slice(&cells);
+                    next(m)
+                })
+            };
+            subroutine.call(m, &arguments, |m, body| body.run(m, resume))
+        })
+    }
+}
+
+fn too_deep(t: Scoped<'_>) -> Code {
+    let message = format!(
+        "a recursion that passes a new operator or action in each call may be at most {MAX_SPECIALIZATIONS} deep"
+    );
+    Code::failing(t.term.location, message)
+}

@@ -1,0 +1,132 @@
+//! Guards: the conjuncts of an action that assign nothing.
+//!
+//! TLC treats a disjunction or `\E` in a guard as a choice. It evaluates every alternative, and generates the successor
+//! once for each that is true. A guard is therefore compiled to *count* its true alternatives. That gives TLC's errors and
+//! TLC's number of generated states, while each successor is computed only once.
+
+use super::analysis::Level;
+use super::{Compiler, Scoped};
+use crate::machine::{Code, Eval, Machine};
+use crate::spec::{Builtin, TermKind};
+use crate::value::ValueId;
+
+/// The number at which a count saturates.
+const MAX_COUNT: u64 = 1 << 24;
+
+/// The number of terms that are inspected in search of a disjunction.
+const MAX_INSPECTED: u32 = 500;
+
+#[inline(always)]
+fn count(m: &mut Machine, code: &Code) -> Eval<u64> {
+    Ok(code.run(m)?.as_small().unwrap_or_default() as u64)
+}
+
+#[inline(always)]
+fn number(count: u64) -> Eval {
+    Ok(ValueId::index(count.min(MAX_COUNT) as usize))
+}
+
+impl<'s> Compiler<'s> {
+    /// Compiles a guard of the next-state relation. The code multiplies the weight of the step by the guard's count.
+    pub(super) fn guard(&mut self, t: Scoped<'s>) -> Code {
+        let truth = self.value(t);
+        if !self.has_choice(t, &mut { MAX_INSPECTED }) {
+            return truth;
+        }
+        let counter = self.counter(t);
+        Code::new(move |m| {
+            // Once every variable is assigned, TLC evaluates the remaining conjuncts as ordinary expressions.
+            if m.state.is_complete() {
+                return truth.run(m);
+            }
+            let count = count(m, &counter)?;
+            m.state.weight = m.state.weight.saturating_mul(count as u32);
+            Ok(ValueId::boolean(count > 0))
+        })
+    }
+
+    /// Returns `true` if `t` has a disjunction or `\E` in a position that TLC treats as a choice.
+    fn has_choice(&mut self, t: Scoped<'s>, budget: &mut u32) -> bool {
+        let Some(left) = budget.checked_sub(1) else { return false };
+        *budget = left;
+        let is_constant_name = |own: &mut Self| {
+            matches!(&t.term.kind, TermKind::Call(_, none) if none.is_empty()) && own.level(t) == Level::Constant
+        };
+        if is_constant_name(self) {
+            return false;
+        }
+        let (t, _) = self.with_cells(|own| own.head(t));
+        match &t.term.kind {
+            TermKind::Builtin(Builtin::Or, _) | TermKind::Exists(..) => true,
+            TermKind::Builtin(Builtin::And, parts) => parts.iter().any(|part| self.has_choice(t.with(part), budget)),
+            TermKind::Builtin(Builtin::Implies | Builtin::If, parts) => {
+                parts[1..].iter().any(|part| self.has_choice(t.with(part), budget))
+            }
+            TermKind::Case(arms, other) => {
+                let mut results = arms.iter().map(|(_, result)| result).chain(other.as_deref());
+                results.any(|result| self.has_choice(t.with(result), budget))
+            }
+            TermKind::ForAll(binders, body) => {
+                let mut scope = t.scope;
+                binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
+                self.has_choice(Scoped { term: body, scope }, budget)
+            }
+            _ => false,
+        }
+    }
+
+    /// Compiles the number of ways in which `t` is true.
+    fn counter(&mut self, t: Scoped<'s>) -> Code {
+        if self.count_term(t).is_err() || !self.has_choice(t, &mut { MAX_INSPECTED }) {
+            let truth = self.value(t);
+            return Code::at(t.term.location, move |m| number(truth.truth(m)?.into()));
+        }
+        self.scoped(|own| {
+            let t = own.head(t);
+            own.counter_of_form(t)
+        })
+    }
+
+    fn counter_of_form(&mut self, t: Scoped<'s>) -> Code {
+        let location = t.term.location;
+        match &t.term.kind {
+            TermKind::Builtin(operator @ (Builtin::Or | Builtin::And), parts) => {
+                let (parts, is_sum) =
+                    (parts.iter().map(|part| self.counter(t.with(part))).collect::<Vec<_>>(), *operator == Builtin::Or);
+                Code::new(move |m| {
+                    let mut total = u64::from(!is_sum);
+                    for part in &parts {
+                        m.work += 1;
+                        total = if is_sum { total + count(m, part)? } else { (total * count(m, part)?).min(MAX_COUNT) };
+                        if total == 0 && !is_sum {
+                            break;
+                        }
+                    }
+                    number(total)
+                })
+            }
+            TermKind::Builtin(Builtin::Implies, parts) => {
+                let (condition, then) = (self.value(t.with(&parts[0])), self.counter(t.with(&parts[1])));
+                Code::at(location, move |m| if condition.truth(m)? { then.run(m) } else { number(1) })
+            }
+            TermKind::Builtin(_, parts) => self.conditional(t, parts, &mut Self::counter),
+            TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::counter),
+            TermKind::Exists(binders, body) | TermKind::ForAll(binders, body) => {
+                let is_sum = matches!(t.term.kind, TermKind::Exists(..));
+                let (bounds, body) = self.bounds(t, binders, body);
+                let body = self.counter(body);
+                let code = Code::at(location, move |m| {
+                    let mut total = u64::from(!is_sum);
+                    bounds.any(m, |m| {
+                        total =
+                            (if is_sum { total + count(m, &body)? } else { total * count(m, &body)? }).min(MAX_COUNT);
+                        Ok(total == 0 && !is_sum)
+                    })?;
+                    number(total)
+                });
+                self.memoized(t, code)
+            }
+            _ => unreachable!("only these forms have a choice"),
+        }
+    }
+}

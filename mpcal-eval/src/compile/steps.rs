@@ -1,0 +1,184 @@
+//! The operators that relate two states: primes, `UNCHANGED`, subscripted actions, `ENABLED` and composition.
+
+use super::action::{Action, Goal, Mode};
+use super::builtins::junction;
+use super::{Compiler, Scoped};
+use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT};
+use crate::spec::{Builtin, Location, TermKind};
+use crate::value::ValueId;
+
+/// Runs `code` in the next state.
+#[inline(always)]
+fn in_next_state(m: &mut Machine, code: &Code) -> Eval {
+    check_unprimed(m)?;
+    m.on_side(NEXT, |m| code.run(m))
+}
+
+#[inline(always)]
+fn check_unprimed(m: &mut Machine) -> Eval<()> {
+    if m.state.side == NEXT {
+        return Err(m.fail("a primed expression has no value here: there is no next state"));
+    }
+    Ok(())
+}
+
+/// Returns the code that tests whether all of `variables` are unchanged. They must be assigned.
+fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
+    Code::at(location, move |m| {
+        check_unprimed(m)?;
+        if let Some(variable) = variables.iter().find(|variable| !m.state.is_assigned(**variable)) {
+            return Err(m.unassigned(*variable));
+        }
+        Ok(ValueId::boolean(variables.iter().all(|variable| m.state.is_unchanged(*variable))))
+    })
+}
+
+impl<'s> Compiler<'s> {
+    pub(super) fn primed(&mut self, t: Scoped<'s>) -> Code {
+        let code = self.in_new_epoch(true, |own| own.value(t));
+        Code::at(t.term.location, move |m| in_next_state(m, &code))
+    }
+
+    /// Splits a subscript into its variables, and the tests that its other parts are unchanged.
+    fn split_subscript(&mut self, t: Scoped<'s>, variables: &mut Vec<usize>, tests: &mut Vec<Code>) {
+        // The cells of the unfolded calls belong to an epoch in which nothing is compiled, so they stay unused.
+        let (head, _) = self.in_new_epoch(false, |own| own.with_cells(|own| own.head(t)));
+        match &head.term.kind {
+            TermKind::Variable(variable) => variables.push(*variable),
+            TermKind::Builtin(Builtin::Tuple, parts) if self.count_term(head).is_ok() => {
+                parts.iter().for_each(|part| self.split_subscript(head.with(part), variables, tests));
+            }
+            _ => {
+                let (now, next) = (self.value(t), self.primed(t));
+                tests.push(Code::at(t.term.location, move |m| {
+                    let (now, next) = (now.run(m)?, next.run(m)?);
+                    m.equal(now, next).map(ValueId::boolean)
+                }));
+            }
+        }
+    }
+
+    /// Compiles `UNCHANGED t` as a test on a complete step.
+    pub(super) fn unchanged(&mut self, t: Scoped<'s>) -> Code {
+        let (mut variables, mut tests) = (Vec::new(), Vec::new());
+        self.split_subscript(t, &mut variables, &mut tests);
+        let variables = unchanged_variables(t.term.location, variables);
+        if tests.is_empty() {
+            return variables;
+        }
+        junction(t.term.location, false, [variables].into_iter().chain(tests).collect())
+    }
+
+    /// Compiles `UNCHANGED t` as an action, which assigns the variables that have no next value yet.
+    pub(super) fn keep_unchanged(&mut self, t: Scoped<'s>) -> Code {
+        let (mut variables, mut tests) = (Vec::new(), Vec::new());
+        self.split_subscript(t, &mut variables, &mut tests);
+        let mut masks = vec![0_u64; self.spec.variables.len().div_ceil(64)];
+        variables.iter().for_each(|variable| masks[variable / 64] |= 1 << (variable % 64));
+        let assign = Code::new(move |m| {
+            for (word, mask) in masks.iter().enumerate() {
+                let mut assigned = mask & !m.state.unassigned[word];
+                while assigned != 0 {
+                    if !m.state.is_unchanged(64 * word + assigned.trailing_zeros() as usize) {
+                        return Ok(ValueId::FALSE);
+                    }
+                    assigned &= assigned - 1;
+                }
+                m.state.mark_assigned(word, *mask);
+            }
+            Ok(ValueId::TRUE)
+        });
+        if tests.is_empty() {
+            return assign;
+        }
+        junction(t.term.location, false, [assign].into_iter().chain(tests).collect())
+    }
+
+    /// Compiles the test that `subscript` changes.
+    pub(super) fn changed(&mut self, subscript: Scoped<'s>) -> Code {
+        let unchanged = self.unchanged(subscript);
+        Code::new(move |m| Ok(ValueId::boolean(!unchanged.truth(m)?)))
+    }
+
+    /// Compiles `[action]_subscript` if `allows_stuttering` is `true`, and otherwise `<<action>>_subscript`, as a test.
+    pub(super) fn subscripted(&mut self, action: Scoped<'s>, subscript: Scoped<'s>, allows_stuttering: bool) -> Code {
+        let (code, unchanged) = (self.value(action), self.unchanged(subscript));
+        Code::at(action.term.location, move |m| {
+            Ok(ValueId::boolean(if unchanged.truth(m)? { allows_stuttering } else { code.truth(m)? }))
+        })
+    }
+
+    /// Compiles `ENABLED action`, or `ENABLED <<action>>_subscript`.
+    pub(super) fn enabled(&mut self, action: Scoped<'s>, subscript: Option<Scoped<'s>>) -> Code {
+        let (code, changed) = self.in_new_epoch(false, |own| {
+            (own.action(action, Mode::new(Goal::Enabled)), subscript.map(|subscript| own.changed(subscript)))
+        });
+        let changed = changed.unwrap_or(Code::Constant(ValueId::TRUE));
+        Code::at(action.term.location, move |m| {
+            m.work += 2;
+            m.in_new_step(|m| code.run(m, &|m| changed.truth(m))).map(ValueId::boolean)
+        })
+    }
+
+    /// Compiles `A \cdot B` as a test on a complete step.
+    pub(super) fn composition_holds(&mut self, t: Scoped<'s>) -> Code {
+        let action = self.action(t, Mode::new(Goal::Enabled));
+        Code::new(move |m| action.run(m, &|_| Ok(true)).map(ValueId::boolean))
+    }
+
+    /// Compiles `first \cdot second` as an action. A variable that `first` does not assign keeps its value.
+    pub(super) fn composition(&mut self, location: Location, first: Scoped<'s>, second: Scoped<'s>) -> Action {
+        let mode = Mode::new(Goal::Enabled);
+        let [first, second] = [first, second].map(|t| self.in_new_epoch(false, |own| own.action(t, mode)));
+        Action::branch(location, move |m, next| {
+            check_unprimed(m)?;
+            m.state.reads = ReadSet::FULL;
+            let start = m.state.layout.slots.iter().map(|slot| m.state.values[2 * *slot as usize]).collect::<Vec<_>>();
+            for (middle, _) in successors_of(m, &start, &first)? {
+                for (end, unassigned) in successors_of(m, &middle, &second)? {
+                    let mark = m.state.mark();
+                    let is_done = adopt(&mut m.state, &end, &unassigned).then(|| next(m)).transpose();
+                    m.state.undo(mark);
+                    if is_done? == Some(true) {
+                        return Ok(true);
+                    }
+                }
+            }
+            Ok(false)
+        })
+    }
+}
+
+/// Returns the components of each successor of `state` under `action`, with the mask of its unassigned variables.
+fn successors_of(m: &mut Machine, state: &[ValueId], action: &Action) -> Eval<Vec<(Vec<ValueId>, Vec<u64>)>> {
+    let layout = m.state.layout.clone();
+    let outer = std::mem::replace(&mut m.state, Registers::new(layout.clone()));
+    layout.slots.iter().zip(state).for_each(|(slot, value)| m.state.load(*slot as usize, *value));
+    let found = std::cell::RefCell::new(Vec::new());
+    let result = action.run(m, &|m| {
+        let values = layout.slots.iter().map(|slot| m.state.values[2 * *slot as usize + NEXT]).collect();
+        found.borrow_mut().push((values, m.state.unassigned.clone()));
+        Ok(false)
+    });
+    m.state = outer;
+    result.map(|_| found.into_inner())
+}
+
+/// Assigns the next state from the components `values`, except for the variables in the mask `unassigned`. Returns
+/// `false` if a variable has another value already.
+fn adopt(state: &mut Registers, values: &[ValueId], unassigned: &[u64]) -> bool {
+    let layout = state.layout.clone();
+    for variable in (0..layout.variables.len()).filter(|variable| unassigned[variable / 64] >> (variable % 64) & 1 == 0)
+    {
+        for slot in layout.nodes[variable].slots.clone().map(|slot| slot as usize) {
+            let value = values[layout.components[slot] as usize];
+            if !state.is_assigned(variable) {
+                state.write(slot, value);
+            } else if state.values[2 * slot + NEXT] != value {
+                return false;
+            }
+        }
+        state.mark_assigned(variable / 64, 1 << (variable % 64));
+    }
+    true
+}

@@ -1,0 +1,261 @@
+//! Temporal formulas: their division into conjuncts, and their translation to linear temporal logic over predicates.
+//!
+//! Definitions are unfolded, and quantifiers over constant sets are expanded. Each maximal part without a temporal
+//! operator becomes one [`Predicate`].
+
+use super::analysis::Level;
+use super::scope::{Binding, Scope};
+use super::{Compiler, Scoped};
+use crate::machine::{Code, Error, Eval, Machine};
+use crate::spec::{Binder, Builtin, Term, TermKind};
+use crate::value::ValueId;
+
+/// A formula of linear temporal logic without the next-state operator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Temporal {
+    /// The state predicate or action with this index.
+    Predicate(usize),
+    /// The negation `~F`.
+    Not(Box<Temporal>),
+    /// The conjunction `F /\ G /\ …`.
+    All(Vec<Temporal>),
+    /// The formula `[]F`.
+    Always(Box<Temporal>),
+}
+
+impl Temporal {
+    fn negated(self) -> Self {
+        match self {
+            Self::Not(inner) => *inner,
+            other => Self::Not(Box::new(other)),
+        }
+    }
+
+    fn any(parts: impl IntoIterator<Item = Self>) -> Self {
+        Self::All(parts.into_iter().map(Self::negated).collect()).negated()
+    }
+
+    fn always(self) -> Self {
+        Self::Always(Box::new(self))
+    }
+
+    fn eventually(self) -> Self {
+        self.negated().always().negated()
+    }
+}
+
+/// A compiled state predicate or action.
+pub(crate) struct Predicate {
+    pub(crate) code: Code,
+    /// `true` if the predicate is evaluated on a step.
+    pub(crate) is_step: bool,
+}
+
+/// One conjunct of a specification or a property.
+pub(crate) enum Obligation<'s> {
+    /// A state predicate, which constrains the initial states.
+    Initially(Scoped<'s>),
+    /// The `P` of `[]P`.
+    Invariant(Scoped<'s>),
+    /// The formula `[A]_v` and the action `A` of `[][A]_v`.
+    Steps(Scoped<'s>, Scoped<'s>),
+    /// Any other temporal formula.
+    Temporal(Scoped<'s>),
+}
+
+/// The deepest nesting of calls that is unfolded in a temporal formula.
+const MAX_DEPTH: u32 = 2_000;
+
+fn error(t: Scoped<'_>, message: &str) -> Error {
+    Error::new(message, Some(t.term.location))
+}
+
+impl<'s> Compiler<'s> {
+    /// Compiles `t` as a predicate, and returns its index.
+    pub(crate) fn predicate(&mut self, t: Scoped<'s>) -> usize {
+        let (is_step, code) = (self.level(t) >= Level::Action, self.expression(t));
+        self.add_predicate(t, code, is_step)
+    }
+
+    /// Compiles a term outside any other, for its value.
+    pub(crate) fn expression(&mut self, t: Scoped<'s>) -> Code {
+        self.in_new_epoch(false, |own| own.value(t))
+    }
+
+    /// Compiles each component of a tuple separately, or else the whole term.
+    pub(crate) fn components(&mut self, t: Scoped<'s>) -> Vec<Code> {
+        let (head, _) = self.with_cells(|own| own.head(t));
+        match &head.term.kind {
+            TermKind::Builtin(Builtin::Tuple, parts) => {
+                parts.iter().flat_map(|part| self.components(head.with(part))).collect()
+            }
+            _ => vec![self.expression(t)],
+        }
+    }
+
+    fn add_predicate(&mut self, t: Scoped<'s>, code: Code, is_step: bool) -> usize {
+        let code = Code::at(t.term.location, move |m| code.truth(m).map(ValueId::boolean));
+        self.predicates.push(Predicate { code, is_step });
+        self.predicates.len() - 1
+    }
+
+    /// Unfolds the calls and constant conditionals at the head of a temporal formula, including recursive calls.
+    fn temporal_head(&mut self, mut t: Scoped<'s>, depth: &mut u32) -> Result<Scoped<'s>, Error> {
+        while self.level(t) >= Level::Action {
+            *depth += 1;
+            if *depth > MAX_DEPTH || self.count_term(t).is_err() {
+                return Err(error(t, "this temporal formula is too large, or its recursion does not end"));
+            }
+            t = match (self.callee(t), &t.term.kind) {
+                (Some((callee, arguments)), _) if !callee.is_recursive || self.level(t) == Level::Temporal => {
+                    self.inline(&callee, t, arguments, Level::Constant)
+                }
+                (_, TermKind::Builtin(Builtin::If, parts)) if self.summary(t.with(&parts[0])).is_constant() => {
+                    let holds = self.evaluate(t.with(&parts[0]), Code::truth)?;
+                    t.with(&parts[if holds { 1 } else { 2 }])
+                }
+                _ => match self.unfold(t, Level::Constant) {
+                    Some(inner) => inner,
+                    None => break,
+                },
+            };
+        }
+        Ok(t)
+    }
+
+    /// Evaluates a constant term.
+    fn evaluate<T>(&mut self, t: Scoped<'s>, run: impl FnOnce(&Code, &mut Machine) -> Eval<T>) -> Result<T, Error> {
+        let code = self.expression(t);
+        self.machine.enter(|m| run(&code, m).map_err(|failed| m.locate(failed, t.term.location)))
+    }
+
+    /// Returns `body` in one scope for each combination of the elements of the binders' sets, which must be constant.
+    fn expand(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Result<Vec<Scoped<'s>>, Error> {
+        let mut scopes: Vec<Scope> = vec![t.scope];
+        for binder in binders {
+            let set = self.evaluate(t.with(&binder.set), |code, m| code.run(m).and_then(|set| m.explicit_set(set)))?;
+            let (elements, mut longer) = (self.machine.store.items(set).to_vec(), Vec::new());
+            for (scope, element) in
+                scopes.iter().flat_map(|scope| elements.iter().map(move |element| (*scope, *element)))
+            {
+                let store = &self.machine.store;
+                let values = match binder.is_tuple {
+                    false => vec![element],
+                    true if store.is_sequence(element) && store.len(element) == binder.names.len() => {
+                        store.items(element).to_vec()
+                    }
+                    true => return Err(error(t, "an element of this set is not a tuple of the right length")),
+                };
+                self.count_term(t).map_err(|_| error(t, "this quantifier has too many instances"))?;
+                let bind = |scope, (id, value)| self.scopes.bind(id, Binding::Value(value), scope);
+                longer.push(binder.names.iter().copied().zip(values).fold(scope, bind));
+            }
+            scopes = longer;
+        }
+        Ok(scopes.into_iter().map(|scope| Scoped { term: body, scope }).collect())
+    }
+
+    /// Splits a specification or a property into its conjuncts.
+    pub(crate) fn obligations(&mut self, t: Scoped<'s>) -> Result<Vec<Obligation<'s>>, Error> {
+        let (mut found, mut stack) = (Vec::new(), vec![(t, 0)]);
+        while let Some((t, mut depth)) = stack.pop() {
+            let t = self.temporal_head(t, &mut depth)?;
+            match &t.term.kind {
+                _ if self.level(t) <= Level::State => found.push(Obligation::Initially(t)),
+                TermKind::Builtin(Builtin::And, parts) => {
+                    stack.extend(parts.iter().rev().map(|part| (t.with(part), depth)))
+                }
+                TermKind::ForAll(binders, body) if self.level(t) == Level::Temporal => {
+                    stack.extend(self.expand(t, binders, body)?.into_iter().rev().map(|part| (part, depth)));
+                }
+                TermKind::Builtin(Builtin::Always, operand) => {
+                    let inner = self.temporal_head(t.with(&operand[0]), &mut depth)?;
+                    found.push(match &inner.term.kind {
+                        _ if self.level(inner) == Level::Temporal => Obligation::Temporal(t),
+                        TermKind::Builtin(Builtin::ActionOrStutter, parts) => {
+                            Obligation::Steps(inner, inner.with(&parts[0]))
+                        }
+                        _ => Obligation::Invariant(inner),
+                    });
+                }
+                TermKind::Builtin(Builtin::Enabled, _) => found.push(Obligation::Initially(t)),
+                _ if self.level(t) == Level::Action => {
+                    return Err(error(t, "an action is not a temporal formula: write `[][A]_v` or `<><<A>>_v`"));
+                }
+                _ => found.push(Obligation::Temporal(t)),
+            }
+        }
+        Ok(found)
+    }
+
+    /// Translates a temporal formula.
+    pub(crate) fn temporal(&mut self, t: Scoped<'s>, mut depth: u32) -> Result<Temporal, Error> {
+        if self.level(t) < Level::Temporal {
+            return Ok(Temporal::Predicate(self.predicate(t)));
+        }
+        let t = self.temporal_head(t, &mut depth)?;
+        let all = |own: &mut Self, parts: Vec<Scoped<'s>>| {
+            parts.into_iter().map(|part| own.temporal(part, depth)).collect::<Result<Vec<_>, _>>()
+        };
+        let (builtin, operands) = match &t.term.kind {
+            _ if self.level(t) < Level::Temporal => return Ok(Temporal::Predicate(self.predicate(t))),
+            TermKind::ForAll(binders, body) => {
+                return self.expand(t, binders, body).and_then(|p| all(self, p)).map(Temporal::All)
+            }
+            TermKind::Exists(binders, body) => {
+                return self.expand(t, binders, body).and_then(|p| all(self, p)).map(Temporal::any)
+            }
+            TermKind::Case(arms, other) => {
+                let mut rest =
+                    other.as_deref().map_or(Ok(Temporal::any([])), |other| self.temporal(t.with(other), depth))?;
+                for (guard, result) in arms.iter().rev() {
+                    rest =
+                        conditional(self.temporal(t.with(guard), depth)?, self.temporal(t.with(result), depth)?, rest);
+                }
+                return Ok(rest);
+            }
+            TermKind::Builtin(builtin, operands) => (*builtin, operands),
+            _ => return Err(error(t, "this temporal formula cannot be checked")),
+        };
+        if matches!(builtin, Builtin::WeakFairness | Builtin::StrongFairness) {
+            return Ok(self.fairness(
+                t,
+                t.with(&operands[0]),
+                t.with(&operands[1]),
+                builtin == Builtin::StrongFairness,
+            ));
+        }
+        let mut parts = all(self, operands.iter().map(|operand| t.with(operand)).collect())?.into_iter();
+        let mut next = || parts.next().expect("an operator has all of its operands");
+        Ok(match builtin {
+            Builtin::And => Temporal::All(parts.collect()),
+            Builtin::Or => Temporal::any(parts),
+            Builtin::Not => next().negated(),
+            Builtin::Implies => Temporal::any([next().negated(), next()]),
+            Builtin::Equivalent => {
+                let (one, other) = (next(), next());
+                conditional(one, other.clone(), other.negated())
+            }
+            Builtin::If => conditional(next(), next(), next()),
+            Builtin::Always => next().always(),
+            Builtin::Eventually => next().eventually(),
+            Builtin::LeadsTo => Temporal::any([next().negated(), next().eventually()]).always(),
+            _ => return Err(error(t, "a temporal formula cannot be an operand of this operator")),
+        })
+    }
+
+    /// Translates the formula `t`, which is `WF_subscript(action)`, or `SF_subscript(action)` if `is_strong` is `true`.
+    fn fairness(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>, is_strong: bool) -> Temporal {
+        let enabled = self.enabled(action, Some(subscript));
+        let enabled = self.memoized(t, enabled);
+        let disabled = Temporal::Predicate(self.add_predicate(t, enabled, false)).negated();
+        let taken = self.in_new_epoch(false, |own| own.subscripted(action, subscript, false));
+        let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
+        let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };
+        Temporal::any([disabled, taken.eventually().always()])
+    }
+}
+
+fn conditional(condition: Temporal, then: Temporal, otherwise: Temporal) -> Temporal {
+    Temporal::any([Temporal::All(vec![condition.clone(), then]), Temporal::All(vec![condition.negated(), otherwise])])
+}

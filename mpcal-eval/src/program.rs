@@ -1,0 +1,311 @@
+//! [`Program`], a compiled specification, which all threads of a check share.
+
+mod digests;
+mod evaluator;
+mod splitting;
+
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use self::digests::Permutations;
+pub use self::evaluator::{Evaluator, Successor};
+use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scoped, Temporal};
+use crate::machine::{Code, Error, Machine, Options, Run, Statistics};
+use crate::spec::{Behaviour, Location, NamedTerm, Spec};
+use crate::value::{Names, SharedStore, SharedValues, Store, ValueId};
+
+/// The reason why a specification cannot be checked.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum SetupError {
+    /// The assumption at this location is false.
+    FalseAssumption(Location),
+    /// An assumption cannot be evaluated.
+    Assumption(Error),
+    /// A formula that the configuration names has an unsupported form, or a constant part of it has no value.
+    Formula(Error),
+}
+
+/// A predicate of a [`Program`], with the name of the configuration entry that it comes from.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Check {
+    /// The name of the invariant, property or constraint.
+    pub name: Arc<str>,
+    /// The index of the predicate, for [`Evaluator::holds`] and related methods.
+    pub predicate: usize,
+}
+
+/// The formulas that a search of a [`Program`] evaluates. Each property is split into its conjuncts.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Checks {
+    /// The predicates that must hold in each initial state.
+    pub initial: Vec<Check>,
+    /// The predicates that must hold in each state.
+    pub invariants: Vec<Check>,
+    /// The actions that each step must satisfy.
+    pub steps: Vec<Check>,
+    /// The predicates that bound the states to explore.
+    pub constraints: Vec<Check>,
+    /// The actions that bound the steps to explore.
+    pub action_constraints: Vec<Check>,
+    /// The constant formulas that must hold after the search.
+    pub postconditions: Vec<Check>,
+    /// The predicates and actions that some state or step must satisfy.
+    pub possibilities: Vec<Check>,
+    /// The temporal conjuncts of the specification. They are compiled only if there is a liveness property.
+    pub fairness: Vec<Temporal>,
+    /// The liveness properties, each with its name.
+    pub liveness: Vec<(Arc<str>, Temporal)>,
+}
+
+/// A compiled specification whose assumptions hold.
+///
+/// A state is a vector of [`width`](Self::width) ids. Each id stands for the value of a variable, or of one entry of a
+/// function in a variable. Equal states have equal vectors on every thread.
+pub struct Program {
+    /// The machine from which each evaluator starts. It holds the values of the constants.
+    prototype: Machine,
+    /// The initial predicate and the next-state relation.
+    behaviour: Option<(Action, Action)>,
+    labels: Vec<Label>,
+    predicates: Vec<Predicate>,
+    checks: Checks,
+    /// The components of the `VIEW`.
+    view: Option<Vec<Code>>,
+    alias: Option<Code>,
+    permutations: Permutations,
+    is_stateful: bool,
+    is_impure: bool,
+}
+
+/// Compiles the initial predicate and the next-state relation, and returns them with the remaining temporal conjuncts.
+fn behaviour<'s>(
+    compiler: &mut Compiler<'s>,
+    behaviour: &'s Behaviour,
+) -> Result<(Action, Action, Vec<Scoped<'s>>), Error> {
+    let (mut initial, mut next, mut temporal) = (Vec::new(), Vec::new(), Vec::new());
+    let name = match behaviour {
+        Behaviour::InitAndNext(init, relation) => {
+            initial.push(Scoped::closed(&init.term));
+            next.push(Scoped::closed(&relation.term));
+            &relation.name
+        }
+        Behaviour::Specification(NamedTerm { name, term }) => {
+            let error =
+                |message: &str| Err(Error::new(format!("the specification {name} {message}"), Some(term.location)));
+            for obligation in compiler.obligations(Scoped::closed(term))? {
+                match obligation {
+                    Obligation::Initially(t) => initial.push(t),
+                    Obligation::Steps(_, action) => next.push(action),
+                    Obligation::Temporal(t) => temporal.push(t),
+                    Obligation::Invariant(_) => {
+                        return error("has a conjunct `[]P`: add `P` and `P'` to its other conjuncts instead")
+                    }
+                }
+            }
+            match (initial.len(), next.len()) {
+                (0, _) => return error("has no initial predicate"),
+                (_, 0) => return error("has no conjunct of the form `[][Next]_vars`"),
+                (_, 1) => name,
+                _ => return error("has more than one conjunct of the form `[][Next]_vars`"),
+            }
+        }
+    };
+    Ok((compiler.relation(name, &initial, Goal::Initial), compiler.relation(name, &next, Goal::Successors), temporal))
+}
+
+fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<'s>>) -> Result<Checks, Error> {
+    let mut list = |entries: &'s [NamedTerm]| {
+        let check = |entry: &'s NamedTerm| Check {
+            name: entry.name.clone(),
+            predicate: compiler.predicate(Scoped::closed(&entry.term)),
+        };
+        entries.iter().map(check).collect()
+    };
+    let mut checks = Checks {
+        invariants: list(&spec.invariants),
+        constraints: list(&spec.constraints),
+        action_constraints: list(&spec.action_constraints),
+        postconditions: list(&spec.postconditions),
+        possibilities: list(&spec.possibilities),
+        ..Checks::default()
+    };
+    for NamedTerm { name, term } in &spec.properties {
+        for obligation in compiler.obligations(Scoped::closed(term))? {
+            let (list, t) = match obligation {
+                Obligation::Initially(t) => (&mut checks.initial, t),
+                Obligation::Invariant(t) => (&mut checks.invariants, t),
+                Obligation::Steps(t, _) => (&mut checks.steps, t),
+                Obligation::Temporal(t) => {
+                    checks.liveness.push((name.clone(), compiler.temporal(t, 0)?));
+                    continue;
+                }
+            };
+            list.push(Check { name: name.clone(), predicate: compiler.predicate(t) });
+        }
+    }
+    if !checks.liveness.is_empty() {
+        checks.fairness = fairness.into_iter().map(|t| compiler.temporal(t, 0)).collect::<Result<_, _>>()?;
+    }
+    Ok(checks)
+}
+
+impl Program {
+    /// Compiles `spec` and checks its assumptions.
+    ///
+    /// This function and the methods of an [`Evaluator`] recurse, and need a stack of 128 MiB to report a runaway
+    /// recursion as an error.
+    ///
+    /// # Errors
+    /// Fails if an assumption does not hold, or if the specification or a property has an unsupported form.
+    pub fn new(spec: &Spec, options: Options) -> Result<Self, SetupError> {
+        let store = Store::new(Arc::new(Names::new(&spec.names, spec.dialect)), spec.dialect);
+        let (shared, run) = (SharedValues::new(Arc::new(SharedStore::new())), Arc::new(Run::new(options)));
+        let mut compiler = Compiler::new(spec, Machine::new(store, shared, run, spec.variables.clone()));
+        for NamedTerm { term, .. } in &spec.assumptions {
+            let code = compiler.expression(Scoped::closed(term));
+            let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));
+            if !holds.map_err(SetupError::Assumption)? {
+                return Err(SetupError::FalseAssumption(term.location));
+            }
+        }
+        Self::compile(compiler, spec).map_err(SetupError::Formula)
+    }
+
+    fn compile<'s>(mut compiler: Compiler<'s>, spec: &'s Spec) -> Result<Self, Error> {
+        let (behaviour, fairness) =
+            match spec.behaviour.as_ref().map(|own| behaviour(&mut compiler, own)).transpose()? {
+                Some((initial, next, fairness)) => (Some((initial, next)), fairness),
+                None => (None, Vec::new()),
+            };
+        let checks = checks(&mut compiler, spec, fairness)?;
+        let view = spec.view.as_ref().map(|view| compiler.components(Scoped::closed(&view.term)));
+        let mut expression = |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
+        let (alias, symmetry) = (spec.alias.as_ref().map(&mut expression), spec.symmetry.as_ref().map(&mut expression));
+        if compiler.is_too_large() {
+            return Err(Error::new("the specification is too large once its definitions are expanded", None));
+        }
+        let Compiler { mut machine, labels, predicates, update_depths, is_stateful, is_impure, .. } = compiler;
+        let permutations = match (&spec.symmetry, symmetry) {
+            (Some(entry), Some(code)) => machine.enter(|m| {
+                Permutations::generated_by(m, &code).map_err(|failed| m.locate(failed, entry.term.location))
+            })?,
+            _ => Permutations::identity(),
+        };
+        if let Some((initial, _)) = &behaviour {
+            splitting::choose_layout(&mut machine, initial, &update_depths, &permutations);
+        }
+        Ok(Self {
+            prototype: machine,
+            behaviour,
+            labels,
+            predicates,
+            checks,
+            view,
+            alias,
+            permutations,
+            is_stateful,
+            is_impure,
+        })
+    }
+
+    /// Returns the formulas that a search must evaluate.
+    #[must_use]
+    pub fn checks(&self) -> &Checks {
+        &self.checks
+    }
+
+    /// Returns `true` if the configuration names a specification, and `false` if it only asks for the assumptions.
+    #[must_use]
+    pub fn has_behaviour(&self) -> bool {
+        self.behaviour.is_some()
+    }
+
+    /// Returns the number of ids in a state.
+    #[must_use]
+    pub fn width(&self) -> usize {
+        self.prototype.state.layout.slots.len()
+    }
+
+    /// Returns `true` if the predicate with this index is an action.
+    #[must_use]
+    pub fn is_step_predicate(&self, predicate: usize) -> bool {
+        self.predicates[predicate].is_step
+    }
+
+    /// Returns `true` if the specification uses `TLCGet` or `TLCSet`. Its search must then use one thread, and must give
+    /// the evaluator the [level](Evaluator::set_level) of each state.
+    #[must_use]
+    pub fn is_stateful(&self) -> bool {
+        self.is_stateful
+    }
+
+    /// Returns `true` if a `VIEW` or `SYMMETRY` identifies different states. Only [`Evaluator::digest`] respects them.
+    #[must_use]
+    pub fn identifies_states(&self) -> bool {
+        self.view.is_some() || self.permutations.len() > 1
+    }
+
+    /// Returns `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
+    #[must_use]
+    pub fn is_exiting(&self) -> bool {
+        self.prototype.run.is_exiting.load(Ordering::Relaxed)
+    }
+
+    /// Returns the name and location of each action. [`Successor::label`] is an index into this list.
+    pub fn labels(&self) -> impl ExactSizeIterator<Item = (&str, Location)> {
+        self.labels.iter().map(|label| (&*label.name, label.location))
+    }
+
+    /// Returns `true` if the action with this index in [`labels`](Self::labels) is not a mere choice between others.
+    #[must_use]
+    pub fn is_innermost_label(&self, label: usize) -> bool {
+        self.labels[label].is_innermost
+    }
+
+    /// Changes the statistics that the specification reads with `TLCGet`.
+    pub fn update_statistics(&self, update: impl FnOnce(&mut Statistics)) {
+        update(&mut self.prototype.run.statistics.lock());
+    }
+
+    /// Returns the terms whose value has depended on the order of names, in which TLC differs from
+    /// [`Dialect::Rust`](crate::spec::Dialect::Rust). Each comes with the chosen value and another candidate.
+    #[must_use]
+    pub fn order_dependent_terms(&self) -> Vec<(Location, [String; 2])> {
+        self.prototype.run.order_dependent.lock().clone().into_iter().collect()
+    }
+
+    /// Returns a text that is the same for two programs only if their state vectors have the same layout.
+    #[must_use]
+    pub fn layout_description(&self) -> String {
+        let Machine { state, store, .. } = &self.prototype;
+        let domain = |shape| if shape == ValueId::SEQUENCE { String::new() } else { store.text(shape) };
+        let split = state.layout.nodes.iter().enumerate().filter(|(_, node)| node.child_count > 0);
+        split.map(|(at, node)| format!("{at} {} {}\n", node.child_count, domain(node.shape))).collect()
+    }
+
+    /// Returns the names and values to which the ids of the states so far refer, and the registers of `TLCSet`, for a
+    /// checkpoint.
+    #[must_use]
+    pub fn save_values(&self) -> Vec<u8> {
+        let Machine { shared, store, run, .. } = &self.prototype;
+        // A value is added after its names, so the names are read second.
+        let (values, names) = (shared.store.save(), store.names.all().collect::<Vec<_>>());
+        postcard::to_allocvec(&(names, values, &*run.registers.lock())).expect("serializing to memory cannot fail")
+    }
+
+    /// Restores the result of [`save_values`](Self::save_values) before any state is computed. Returns `false` if it does
+    /// not belong to this program.
+    #[must_use]
+    pub fn restore_values(&self, saved: &[u8]) -> bool {
+        let Machine { shared, store, run, .. } = &self.prototype;
+        let Ok((names, values, registers)) = postcard::from_bytes::<(Vec<&str>, Vec<u32>, _)>(saved) else {
+            return false;
+        };
+        *run.registers.lock() = registers;
+        (0..).zip(names).all(|(index, name)| store.names.intern(name) == index)
+            && shared.store.restore(&values).is_some()
+    }
+}

@@ -1,0 +1,241 @@
+//! Hashes of states that respect `SYMMETRY` and `VIEW`.
+//!
+//! The hash of a value is structural, and does not depend on the order of a set's elements or a function's keys. The
+//! hash of a permuted value can therefore be computed without building that value. A state's digest is the least of its
+//! hashes under all permutations. Each is a sum over the slots, so a step updates it for the slots that it writes.
+
+use foldhash::{HashMap, HashSet};
+
+use crate::machine::{Code, Eval, Machine};
+use crate::value::{Kind, Store, ValueId};
+
+/// The largest number of permutations that a `SYMMETRY` may generate.
+const MAX_PERMUTATIONS: usize = 400_000;
+
+/// The number of cached hashes after which the cache is emptied.
+const MAX_CACHED: usize = 1 << 23;
+
+/// A group of permutations of model values.
+pub(super) struct Permutations {
+    /// The model values that some permutation moves.
+    moved: Vec<ValueId>,
+    /// For each permutation, the index of the image of each moved value.
+    images: Vec<Vec<u32>>,
+}
+
+/// A cache of the hashes of values under each permutation.
+#[derive(Default)]
+pub(super) struct Digests {
+    /// Rows of one hash for each permutation. The maps hold the offsets of rows.
+    hashes: Vec<u128>,
+    values: HashMap<ValueId, u32>,
+    /// The contributions of values in slots to the hash of a state, keyed by the slot and the value.
+    contributions: HashMap<u64, u32>,
+    /// For each slot, its value in `current` and the offset of that value's contribution.
+    loaded: Vec<(ValueId, u32)>,
+    current: Vec<u128>,
+    scratch: Vec<u128>,
+}
+
+fn mix(mut hash: u128) -> u128 {
+    hash =
+        (hash ^ hash >> 64).wrapping_add(0x6a09_e667_f3bc_c908).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
+    hash = (hash ^ hash >> 61).wrapping_mul(0xd6e8_feb8_6659_fd93_2545_f491_4f6c_dd1d);
+    hash ^ hash >> 64
+}
+
+fn pair(first: u128, second: u128) -> u128 {
+    mix(mix(first).wrapping_add(second))
+}
+
+impl Permutations {
+    pub(super) fn identity() -> Self {
+        Self { moved: Vec::new(), images: vec![Vec::new()] }
+    }
+
+    /// Evaluates `code` to a set of permutations, and returns the group that they generate.
+    pub(super) fn generated_by(m: &mut Machine, code: &Code) -> Eval<Self> {
+        let set = code.run(m).and_then(|set| m.explicit_set(set))?;
+        let (functions, mut moved) = (m.store.items(set).to_vec(), Vec::new());
+        for function in
+            functions.iter().filter(|function| **function != m.store.empty_sequence).copied().collect::<Vec<_>>()
+        {
+            let keys =
+                function.is_function().then(|| m.store.shape(function)).filter(|shape| *shape != ValueId::SEQUENCE);
+            let is_permutation = keys.is_some_and(|keys| {
+                let (keys, images) = (m.store.items(keys), m.store.items(function));
+                keys.iter().all(|key| key.kind() == Kind::Model && images.contains(key))
+            });
+            match keys.filter(|_| is_permutation) {
+                Some(keys) => moved.extend(m.store.items(keys)),
+                None => return Err(m.mismatch("a permutation of model values in the SYMMETRY", function)),
+            }
+        }
+        moved.sort_unstable_by_key(|value: &ValueId| value.0);
+        moved.dedup();
+        let index = |value| moved.iter().position(|known| *known == value).unwrap_or_default() as u32;
+        let image = |function: &ValueId| {
+            moved.iter().map(|key| index(m.store.lookup(*function, *key).unwrap_or(*key))).collect()
+        };
+        let candidates: Vec<Vec<u32>> = functions.iter().map(image).collect();
+        let mut images = vec![(0..moved.len() as u32).collect::<Vec<_>>()];
+        let (mut known, mut generators) = (images.iter().cloned().collect::<HashSet<_>>(), Vec::new());
+        for candidate in candidates {
+            if known.contains(&candidate) {
+                continue;
+            }
+            generators.push(candidate);
+            let mut at = 0;
+            while at < images.len() {
+                for generator in &generators {
+                    m.tick()?;
+                    let product: Vec<_> = images[at].iter().map(|index| generator[*index as usize]).collect();
+                    images.extend(known.insert(product.clone()).then_some(product));
+                }
+                if images.len() > MAX_PERMUTATIONS {
+                    return Err(m.fail(format!("the SYMMETRY generates more than {MAX_PERMUTATIONS} permutations")));
+                }
+                at += 1;
+            }
+        }
+        Ok(Self { moved, images })
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.images.len()
+    }
+
+    /// Returns `true` if every permutation maps `value` to itself.
+    pub(super) fn fix(&self, store: &Store, value: ValueId) -> bool {
+        let mut digests = Digests::default();
+        let row = digests.of_value(self, store, value);
+        digests.hashes[row..][..self.len()].iter().all(|hash| *hash == digests.hashes[row])
+    }
+}
+
+impl Digests {
+    /// Returns the offset of the hashes of a forced value.
+    fn of_value(&mut self, group: &Permutations, store: &Store, value: ValueId) -> usize {
+        if let Some(row) = self.values.get(&value) {
+            return *row as usize;
+        }
+        let mut sums = vec![value.kind() as u128; group.len()];
+        match value.kind() {
+            Kind::Set | Kind::Function | Kind::Symbolic => {
+                // The first item of an unsplit value is a node of the layout, which the slot's path already identifies.
+                for at in usize::from(value.is_lazy())..store.len(value) {
+                    let item = self.of_value(group, store, store.item(value, at));
+                    let key =
+                        value.is_function().then(|| self.of_value(group, store, store.key(store.shape(value), at)));
+                    for (n, sum) in sums.iter_mut().enumerate() {
+                        let item = self.hashes[item + n];
+                        *sum = sum.wrapping_add(key.map_or(item, |key| pair(self.hashes[key + n], item)));
+                    }
+                }
+            }
+            _ => match (group.moved.iter().position(|moved| *moved == value), store.as_integer(value)) {
+                (Some(at), _) => {
+                    sums.iter_mut()
+                        .zip(&group.images)
+                        .for_each(|(sum, image)| *sum = u128::from(group.moved[image[at] as usize].0) << 8);
+                }
+                (None, Some(number)) => sums.fill((number as u128) << 8 | 16),
+                (None, None) => sums.fill(u128::from(value.0) << 8),
+            },
+        }
+        let row = self.hashes.len();
+        self.hashes.extend(sums.into_iter().map(mix));
+        self.values.insert(value, row as u32);
+        row
+    }
+
+    /// Returns the offset of the hashes that `value` contributes to a state in which `slot` holds it.
+    #[inline]
+    fn contribution(&mut self, group: &Permutations, m: &Machine, slot: usize, value: ValueId) -> usize {
+        let key = (slot as u64) << 32 | u64::from(value.0);
+        match self.contributions.get(&key) {
+            Some(row) => *row as usize,
+            None => self.new_contribution(group, m, slot, value, key),
+        }
+    }
+
+    #[inline(never)]
+    fn new_contribution(&mut self, group: &Permutations, m: &Machine, slot: usize, value: ValueId, key: u64) -> usize {
+        let (nodes, row) = (&m.state.layout.nodes, self.of_value(group, &m.store, value));
+        let mut hashes = self.hashes[row..][..group.len()].to_vec();
+        let mut node = m.state.layout.leaves[slot] as usize;
+        while let Some((parent, at)) = nodes[node].parent {
+            node = parent as usize;
+            let key = self.of_value(group, &m.store, m.store.key(nodes[node].shape, at as usize));
+            let is_owner = value.is_lazy() && m.store.item(value, 0) == ValueId::index(node);
+            hashes
+                .iter_mut()
+                .zip(&self.hashes[key..])
+                .for_each(|(hash, key)| *hash = pair(*key, *hash ^ u128::from(is_owner)));
+        }
+        let row = self.hashes.len();
+        self.hashes.extend(hashes.into_iter().map(|hash| pair(node as u128, hash)));
+        self.contributions.insert(key, row as u32);
+        row
+    }
+
+    /// Updates the hashes of the current state for the slots that have changed since the last call.
+    pub(super) fn load(&mut self, group: &Permutations, m: &Machine) {
+        if self.hashes.len() > MAX_CACHED || self.loaded.is_empty() {
+            // Row 0 is all zeros: the contribution of a slot that has not been loaded.
+            let zeros = vec![0; group.len()];
+            let loaded = vec![(ValueId::NONE, 0); m.state.layout.slot_count];
+            *self = Self { hashes: zeros.clone(), current: zeros.clone(), scratch: zeros, loaded, ..Self::default() };
+        }
+        for slot in m.state.layout.slots.iter().map(|slot| *slot as usize) {
+            let (value, (known, old)) = (m.state.values[2 * slot], self.loaded[slot]);
+            if value != known {
+                let new = self.contribution(group, m, slot, value);
+                exchange(&mut self.current, &self.hashes, old as usize, new);
+                self.loaded[slot] = (value, new as u32);
+            }
+        }
+    }
+
+    /// Returns the digest of the state that differs from the [loaded](Self::load) one by `changes` to its slots.
+    #[inline]
+    pub(super) fn of_changes(
+        &mut self,
+        group: &Permutations,
+        m: &Machine,
+        changes: impl Iterator<Item = (u32, ValueId)>,
+    ) -> u128 {
+        self.scratch.copy_from_slice(&self.current);
+        for (slot, value) in changes {
+            let new = self.contribution(group, m, slot as usize, value);
+            exchange(&mut self.scratch, &self.hashes, self.loaded[slot as usize].1 as usize, new);
+        }
+        mix(self.scratch.iter().copied().min().unwrap_or_default())
+    }
+
+    /// Returns the digest of the values of `view` on one side of the step.
+    pub(super) fn of_view(&mut self, group: &Permutations, m: &mut Machine, view: &[Code], side: usize) -> Eval<u128> {
+        if self.hashes.len() > MAX_CACHED {
+            *self = Self::default();
+        }
+        self.scratch.clear();
+        self.scratch.resize(group.len(), 0);
+        for code in view {
+            let value = m.on_side(side, |m| code.forced(m))?;
+            if value.is_lazy() {
+                return Err(m.unstorable(value));
+            }
+            let row = self.of_value(group, &m.store, value);
+            self.scratch.iter_mut().zip(&self.hashes[row..]).for_each(|(sum, hash)| *sum = mix(*sum ^ hash));
+        }
+        Ok(mix(self.scratch.iter().copied().min().unwrap_or_default()))
+    }
+}
+
+/// Replaces the row at `old` by the row at `new` in each of the `sums`.
+#[inline(always)]
+fn exchange(sums: &mut [u128], hashes: &[u128], old: usize, new: usize) {
+    for ((sum, old), new) in sums.iter_mut().zip(&hashes[old..]).zip(&hashes[new..]) {
+        *sum = sum.wrapping_sub(*old).wrapping_add(*new);
+    }
+}

@@ -1,0 +1,314 @@
+//! [`Evaluator`], which computes states, successors and predicates of a [`Program`] on one thread.
+
+use std::cell::RefCell;
+use std::hash::BuildHasher;
+use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
+
+use mpcal_values::Value;
+
+use super::digests::Digests;
+use super::Program;
+use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
+use crate::value::ValueId;
+
+/// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
+const MAX_GROWTH: u64 = 600 << 20;
+
+/// One thread's handle for evaluating a [`Program`].
+///
+/// An evaluator has a *current state*, which [`load`](Self::load) sets, and a *selected step* from that state, which
+/// [`select`](Self::select) or [`select_state`](Self::select_state) sets.
+pub struct Evaluator {
+    program: Arc<Program>,
+    machine: Machine,
+    /// The size of the machine's store at which the machine is replaced.
+    max_bytes: u64,
+    /// The current state, or an empty vector if there is none.
+    loaded: Vec<u32>,
+    found: Successors,
+    digests: Digests,
+    /// `true` if `digests` has the hashes of the current state.
+    has_digests: bool,
+}
+
+/// A successor of the current state.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Successor {
+    /// The index of the action's name in [`Program::labels`].
+    pub label: u32,
+    /// The number of times that TLC would generate the successor, once for each way in which the guards hold.
+    pub weight: u32,
+    changes: Range<u32>,
+}
+
+#[derive(Default)]
+struct Successors {
+    list: Vec<Successor>,
+    /// The changes of all successors, as components and shared ids.
+    changes: Vec<[u32; 2]>,
+    /// The same changes, as slots and local values.
+    writes: Vec<(u32, ValueId)>,
+}
+
+#[inline(always)]
+fn export(m: &mut Machine, value: ValueId) -> Eval<u32> {
+    m.shared.export(&mut m.store, value).map_err(|parts| match parts {
+        (one, Some(other)) => m.incomparable(one, other),
+        (one, None) => m.unstorable(one),
+    })
+}
+
+/// Records that the formula called `name` has left a variable without a value.
+#[cold]
+fn incomplete(m: &mut Machine, name: &str, prime: &str) -> Failed {
+    let missing = m.state.layout.variables.iter().enumerate().filter(|(at, _)| !m.state.is_assigned(*at));
+    let missing: Vec<_> = missing.map(|(_, variable)| format!("`{variable}{prime}`")).collect();
+    m.fail(format!("{name} gives no value to {}", missing.join(", ")))
+}
+
+impl Evaluator {
+    /// Creates an evaluator without a current state.
+    #[must_use]
+    pub fn new(program: Arc<Program>) -> Self {
+        let machine = program.prototype.clone();
+        let growth = machine.run.options.memory.map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
+        let (max_bytes, found, digests) = (machine.store.bytes() + growth, Successors::default(), Digests::default());
+        Self { program, machine, max_bytes, loaded: Vec::new(), found, digests, has_digests: false }
+    }
+
+    /// Sets the value of `TLCGet("level")` for the current state. An initial state has the level 1.
+    pub fn set_level(&mut self, level: u32) {
+        self.machine.level = level;
+    }
+
+    /// Suppresses the output of operators such as `Print` if `is_muted` is `true`, for steps that are computed again.
+    pub fn mute(&mut self, is_muted: bool) {
+        self.machine.is_replaying = is_muted;
+    }
+
+    /// Calls `visit` for each initial state until it breaks. Every call of this method yields the same states.
+    ///
+    /// # Errors
+    /// Fails if the initial predicate cannot be evaluated, or leaves a variable without a value.
+    pub fn each_initial(mut self, visit: &mut dyn FnMut(&[u32]) -> ControlFlow<()>) -> Result<(), Error> {
+        let Some((initial, _)) = &self.program.behaviour else { return Ok(()) };
+        let (layout, sink) = (self.machine.state.layout.clone(), RefCell::new((visit, Vec::new())));
+        self.machine.state.side = NEXT;
+        let emit = |m: &mut Machine| {
+            if !m.state.is_complete() {
+                return Err(incomplete(m, "the initial predicate", ""));
+            }
+            let (visit, state) = &mut *sink.borrow_mut();
+            state.clear();
+            for slot in &layout.slots {
+                state.push(export(m, m.state.values[2 * *slot as usize + NEXT])?);
+            }
+            m.work += 16;
+            Ok(visit(state).is_break())
+        };
+        self.machine.enter(|m| initial.run(m, &emit)).map(drop)
+    }
+
+    /// Makes `state` the current state. This is fastest if it resembles the previous one.
+    #[inline]
+    pub fn load(&mut self, state: &[u32]) {
+        self.machine.state.rewind();
+        if self.loaded == state {
+            return;
+        }
+        if self.machine.store.bytes() > self.max_bytes {
+            self.start_again();
+        }
+        let m = &mut self.machine;
+        m.memo.limit_outcomes();
+        // No shared id has all bits set.
+        self.loaded.resize(state.len(), u32::MAX);
+        for (at, (old, new)) in self.loaded.iter_mut().zip(state).enumerate() {
+            if old != new {
+                *old = *new;
+                let value = m.shared.import(&mut m.store, *new);
+                m.state.load(m.state.layout.slots[at] as usize, value);
+            }
+        }
+        self.has_digests = false;
+    }
+
+    #[cold]
+    fn start_again(&mut self) {
+        let Machine { level, is_replaying, .. } = self.machine;
+        let random = self.machine.random.clone();
+        *self = Self::new(self.program.clone());
+        (self.machine.level, self.machine.is_replaying, self.machine.random) = (level, is_replaying, random);
+    }
+
+    /// Prepares the machine for computing the successors of the current state.
+    #[inline]
+    fn begin_step(&mut self) {
+        let m = &mut self.machine;
+        m.state.rewind();
+        m.state.label = 0;
+        if self.program.is_impure && !m.run.options.is_simulation {
+            // Random choices depend only on the state, so that a counterexample can be reconstructed.
+            m.random.seed(foldhash::quality::FixedState::with_seed(m.run.options.seed).hash_one(&self.loaded));
+        }
+    }
+
+    /// Computes the successors of the current state, in TLC's order.
+    ///
+    /// # Errors
+    /// Fails if an action cannot be evaluated. [`successors`](Self::successors) then has those that were found before.
+    pub fn compute_successors(&mut self) -> Result<(), Error> {
+        self.begin_step();
+        self.found.list.clear();
+        self.found.changes.clear();
+        self.found.writes.clear();
+        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return Ok(()) };
+        let found = RefCell::new(&mut self.found);
+        let emit = |m: &mut Machine| {
+            if !m.state.is_complete() {
+                let label = &labels[m.state.label as usize];
+                let failed = incomplete(m, &format!("the action {}", label.name), "'");
+                return Err(m.locate(failed, label.location));
+            }
+            let found = &mut **found.borrow_mut();
+            let start = found.changes.len() as u32;
+            for at in 0..m.state.trail.len() {
+                let slot = m.state.trail[at] as usize;
+                let value = m.state.values[2 * slot + NEXT];
+                if value != m.state.values[2 * slot] {
+                    found.changes.push([m.state.layout.components[slot], export(m, value)?]);
+                    found.writes.push((slot as u32, value));
+                }
+            }
+            found.list.push(Successor {
+                label: m.state.label,
+                weight: m.state.weight,
+                changes: start..found.changes.len() as u32,
+            });
+            m.check_size(found.list.len() as u64 / 4).map(|()| false)
+        };
+        self.machine.enter(|m| m.tick().and_then(|()| next.run(m, &emit))).map(drop)
+    }
+
+    /// Returns the result of the last [`compute_successors`](Self::compute_successors).
+    #[must_use]
+    #[inline]
+    pub fn successors(&self) -> &[Successor] {
+        &self.found.list
+    }
+
+    /// Returns the components in which the successor with the index `at` differs from the current state, each with its
+    /// new id.
+    #[must_use]
+    #[inline]
+    pub fn changes(&self, at: usize) -> &[[u32; 2]] {
+        let Range { start, end } = self.found.list[at].changes;
+        &self.found.changes[start as usize..end as usize]
+    }
+
+    /// Returns the name and arguments of the action that yields the successor with the index `at`, such as `Send(1)`.
+    pub fn describe(&mut self, at: usize) -> String {
+        self.begin_step();
+        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return String::new() };
+        let (found, m) = (RefCell::new((0, labels[0].name.to_string())), &mut self.machine);
+        let was_muted = std::mem::replace(&mut m.is_replaying, true);
+        m.memo.is_tracing = true;
+        // An error after the successor does not concern its name.
+        let _ = m.enter(|m| {
+            next.run(m, &|m| {
+                let (count, text) = &mut *found.borrow_mut();
+                *count += 1;
+                if *count > at {
+                    let (name, arguments) = (&labels[m.state.label as usize].name, m.traced_arguments.join(", "));
+                    *text = if arguments.is_empty() { name.to_string() } else { format!("{name}({arguments})") };
+                }
+                Ok(*count > at)
+            })
+        });
+        (m.memo.is_tracing, m.is_replaying) = (false, was_muted);
+        found.into_inner().1
+    }
+
+    /// Selects the step to the successor with the index `at`.
+    #[inline]
+    pub fn select(&mut self, at: usize) {
+        let (Range { start, end }, state) = (self.found.list[at].changes.clone(), &mut self.machine.state);
+        state.rewind();
+        self.found.writes[start as usize..end as usize]
+            .iter()
+            .for_each(|(slot, value)| state.write(*slot as usize, *value));
+        state.complete();
+    }
+
+    /// Selects the step from the current state to `next`, which need not be a successor.
+    #[inline]
+    pub fn select_state(&mut self, next: &[u32]) {
+        let m = &mut self.machine;
+        m.state.rewind();
+        for (at, (_, new)) in self.loaded.iter().zip(next).enumerate().filter(|(_, (old, new))| old != new) {
+            let value = m.shared.import(&mut m.store, *new);
+            m.state.write(m.state.layout.slots[at] as usize, value);
+        }
+        m.state.complete();
+    }
+
+    /// Evaluates a state predicate in the current state, or an action on the selected step.
+    ///
+    /// # Errors
+    /// Fails if the predicate cannot be evaluated.
+    #[inline]
+    pub fn holds(&mut self, predicate: usize) -> Result<bool, Error> {
+        let code = &self.program.predicates[predicate].code;
+        self.machine.enter(|m| code.truth(m))
+    }
+
+    /// Evaluates a state predicate in the state to which the selected step leads.
+    ///
+    /// # Errors
+    /// Fails if the predicate cannot be evaluated.
+    #[inline]
+    pub fn holds_next(&mut self, predicate: usize) -> Result<bool, Error> {
+        let code = &self.program.predicates[predicate].code;
+        self.machine.enter(|m| m.on_side(NEXT, |m| code.truth(m)))
+    }
+
+    /// Returns a hash of the current state, or of its successor with the index `successor`, that is the same for all
+    /// states that the `VIEW` and the `SYMMETRY` identify. The selected step is lost.
+    ///
+    /// # Errors
+    /// Fails if the view cannot be evaluated.
+    #[inline]
+    pub fn digest(&mut self, successor: Option<usize>) -> Result<u128, Error> {
+        if self.program.view.is_some() {
+            successor.into_iter().for_each(|at| self.select(at));
+            let (view, side) = (self.program.view.as_deref().unwrap_or_default(), successor.map_or(NOW, |_| NEXT));
+            return self.machine.enter(|m| self.digests.of_view(&self.program.permutations, m, view, side));
+        }
+        if !std::mem::replace(&mut self.has_digests, true) {
+            self.digests.load(&self.program.permutations, &self.machine);
+        }
+        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
+        let writes = self.found.writes[start as usize..end as usize].iter().copied();
+        Ok(self.digests.of_changes(&self.program.permutations, &self.machine, writes))
+    }
+
+    /// Returns the name and value of each variable in the current state.
+    pub fn variables(&mut self) -> Vec<(Arc<str>, Value)> {
+        let names = self.machine.state.layout.variables.clone();
+        let value = |m: &mut Machine, at| {
+            m.variable(at).and_then(|value| m.resolve(value)).map(|value| m.store.to_value(value))
+        };
+        let values = self.machine.enter(|m| (0..names.len()).map(|at| value(m, at)).collect::<Eval<Vec<_>>>());
+        names.into_iter().zip(values.unwrap_or_default()).collect()
+    }
+
+    /// Returns the fields of the `ALIAS` on the selected step, or `None` if there is no alias or it is not a record.
+    pub fn alias(&mut self) -> Option<Vec<(Arc<str>, Value)>> {
+        let (code, m) = (self.program.alias.as_ref()?, &mut self.machine);
+        let record = m.enter(|m| code.forced(m)).ok().filter(|value| m.store.is_record(*value))?;
+        let fields = m.store.items(m.store.shape(record)).iter().zip(m.store.items(record));
+        Some(fields.map(|(name, value)| (m.store.name(*name).clone(), m.store.to_value(*value))).collect())
+    }
+}
