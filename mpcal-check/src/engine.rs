@@ -11,3 +11,5 @@ pub(crate) mod interpreted;
 pub(crate) mod memo;
 #[cfg(feature = "runtime")]
 pub(crate) mod replay;
+#[cfg(feature = "interpret")]
+pub(crate) mod specification;

@@ -15,6 +15,7 @@
 //! * `Compiled` (feature `runtime`): a system that runs generated code. `checker` builds and checks one.
 //! * `Interpreted` (feature `interpret`): a system that interprets a model and checks the properties that its TLC
 //!   configuration names. Given the generated `Code`, it uses that code to compute successors.
+//! * `Specification` (feature `interpret`): a system that evaluates any TLA+ specification, as TLC does.
 //!
 //! # Searches
 //!
@@ -132,6 +133,8 @@ pub use crate::engine::compiled::{Compiled, Sections as CompiledWorker};
 pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
 #[cfg(feature = "runtime")]
 pub use crate::engine::replay::{replay, Replayed};
+#[cfg(feature = "interpret")]
+pub use crate::engine::specification::{worker::SpecificationWorker, SetupError, Specification, SpecificationOptions};
 pub use crate::model::expansion::{Expansion, ExpansionView};
 pub use crate::model::fingerprint::Fingerprint;
 pub use crate::model::report::{Report, State, Verdict};

@@ -20,8 +20,8 @@ pub struct Expansion {
     pub(crate) steps: TransitionList,
     /// The number of successors that count as generated but are not in `steps`, because a constraint dropped them.
     pub(crate) uncounted: u64,
-    /// Storage for the changes that each transition makes to its source state. Only `step_by_step` fills this table.
-    /// Otherwise the transitions refer to a table that the worker owns.
+    /// Storage for the changes that each transition makes to its source state. It is unused if the transitions
+    /// refer to a table that the worker owns.
     deltas: DeltaTable,
 }
 
@@ -50,6 +50,16 @@ impl Expansion {
         let before = self.steps.len;
         let status = add_steps(self.statuses.len() as u32, &mut self.steps);
         self.statuses.push((status, self.steps.len - before));
+    }
+
+    /// Fills this buffer with `fill`, which stores the deltas of the transitions in the table that it receives.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn with_own_deltas(&mut self, fill: impl FnOnce(&mut Self, &mut DeltaTable)) -> ExpansionView<'_> {
+        self.clear();
+        let mut deltas = DeltaTable::default();
+        fill(self, &mut deltas);
+        self.deltas = deltas;
+        ExpansionView { expansion: self, deltas: &self.deltas }
     }
 
     /// Fills this buffer with the transitions from `states`, for a worker that produces whole successor states. Each

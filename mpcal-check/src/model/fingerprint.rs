@@ -144,6 +144,18 @@ impl Fingerprint {
         Self(xxh3_128(bytemuck::cast_slice(numbers)))
     }
 
+    /// Returns the fingerprint of a state with this well-mixed hash.
+    #[inline]
+    pub(crate) fn of_digest(digest: u128) -> Self {
+        Self(digest >> 32 << 32)
+    }
+
+    /// Returns the amount that one component adds to the fingerprint of a state.
+    #[inline]
+    pub(crate) fn of_component(component: u32, value: u32) -> Self {
+        Self(hash(component, value))
+    }
+
     /// Computes the fingerprint of any hashable value.
     pub(crate) fn of_value(value: &impl std::hash::Hash) -> Self {
         let mut bytes = HashBuffer::default();

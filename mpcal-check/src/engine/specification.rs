@@ -1,0 +1,381 @@
+//! The transition system of any TLA+ specification, with the checks that its TLC configuration names.
+//!
+//! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
+//! a check needs it. Fingerprints ignore the level.
+
+pub(crate) mod worker;
+
+use std::fmt;
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+
+use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::{Sources, Span, SpecCompilation};
+use mpcal_eval::spec::Location;
+use mpcal_eval::{ErrorKind, Evaluator, Host, Program, Temporal};
+use mpcal_values::EvalError;
+
+use self::worker::SpecificationWorker;
+use crate::model::fingerprint::Fingerprint;
+use crate::model::formula::Formula;
+use crate::model::report::Report;
+use crate::model::system::{Failure, StateVector, System};
+use crate::search::limits::{Limits, Progress};
+use crate::search::liveness::Property;
+use crate::search::{check, Error, SearchOptions, Strategy};
+
+/// The options of a [`Specification`].
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct SpecificationOptions {
+    /// The seed for `RandomElement` and the module `Randomization`.
+    pub seed: u64,
+    /// The limits whose time and interrupt also stop a single long evaluation. The time counts from the creation of the
+    /// specification.
+    pub limits: Limits,
+    /// The number of bytes that values may take. The search stops when they exceed it.
+    pub memory: Option<u64>,
+    /// The specification's access to files, commands and the terminal. Without a host, it has none.
+    pub host: Option<Arc<dyn Host>>,
+    /// `true` to display each state as the value of the configuration's `ALIAS`.
+    pub alias: bool,
+    /// `true` if the search will take random walks.
+    pub is_simulation: bool,
+}
+
+/// The reason why a [`Specification`] cannot be created. Each message includes the source location, if there is one.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum SetupError {
+    /// The assumption with this span is false.
+    FalseAssumption(Span, String),
+    /// An assumption cannot be evaluated.
+    Assumption(String),
+    /// The specification did not compile, or the configuration names a formula that cannot be checked.
+    Configuration(String),
+    /// The initial predicate cannot be evaluated.
+    Initial(String),
+    /// An evaluation was abandoned because of the time limit, an interrupt or the memory budget.
+    Stopped(String),
+}
+
+impl fmt::Display for SetupError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Self::FalseAssumption(_, message)
+        | Self::Assumption(message)
+        | Self::Configuration(message)
+        | Self::Initial(message)
+        | Self::Stopped(message)) = self;
+        f.write_str(message)
+    }
+}
+
+impl std::error::Error for SetupError {}
+
+/// A [`System`] for any TLA+ specification. It finds the states and verdicts that TLC finds.
+///
+/// Evaluation recurses, so create and check a specification inside [`mpcal_compiler::with_stack`].
+///
+/// # Examples
+///
+/// ```
+/// use mpcal_check::{SearchOptions, Specification, SpecificationOptions};
+/// use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+///
+/// let module = r"---- MODULE clock ----
+/// EXTENDS Naturals
+/// VARIABLE hour
+/// Tick == hour' = (hour + 1) % 24
+/// Spec == hour = 0 /\ [][Tick]_hour /\ WF_hour(Tick)
+/// Noon == []<>(hour = 12)
+/// ====";
+/// let mut options = SpecOptions::default();
+/// options.configuration = Some(Source::new("clock.cfg", "SPECIFICATION Spec PROPERTY Noon"));
+/// let compilation = SpecCompilation::new(Source::new("clock.tla", module), &|_| Ok(None), options);
+///
+/// let system = Specification::new(&compilation, SpecificationOptions::default())?;
+/// let report = system.check(&SearchOptions::default(), &|_| {})?;
+/// report.expect_no_violation();
+/// assert_eq!(report.distinct, 24);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub struct Specification {
+    context: Arc<SpecificationContext>,
+    properties: Vec<Property>,
+    /// `true` once the initial states have been enumerated, after which their output is suppressed.
+    has_started: AtomicBool,
+}
+
+/// The data that all workers of a specification share.
+struct SpecificationContext {
+    program: Arc<Program>,
+    sources: Sources,
+    /// The largest level that a state vector records, or `None` if state vectors have no level. Most checks only need to
+    /// tell initial states from others.
+    max_level: Option<u32>,
+    shows_alias: bool,
+    /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
+    is_breadth_first: AtomicBool,
+    /// For each entry of `_POSSIBLE`, `true` once a state or step has satisfied it.
+    is_witnessed: Vec<AtomicBool>,
+    stop_reason: OnceLock<String>,
+}
+
+/// The text with which the evaluator begins the message of a failed `Assert`.
+const ASSERTION: &str = "assertion failed: ";
+
+fn span(Location { start, end }: Location) -> Span {
+    Span { start, end }
+}
+
+/// Formats a message with the file, line and column of its location.
+fn located(sources: &Sources, location: Option<Location>, message: &str) -> String {
+    let Some(at) = location.map(span) else { return message.to_owned() };
+    let file = sources.file(at);
+    let (line, column) = file.line_column(at.start);
+    format!("{}:{line}:{column}: {message}", file.path)
+}
+
+fn formula(temporal: &Temporal) -> Formula {
+    match temporal {
+        Temporal::Predicate(predicate) => Formula::Holds(*predicate),
+        Temporal::Not(inner) => !formula(inner),
+        Temporal::All(parts) => Formula::All(parts.iter().map(formula).collect()),
+        Temporal::Always(inner) => formula(inner).always(),
+    }
+}
+
+impl SpecificationContext {
+    /// Returns the text of an evaluation error. If the evaluation was abandoned, also tells the search to stop.
+    #[cold]
+    fn message(&self, error: &mpcal_eval::Error) -> String {
+        if error.kind == ErrorKind::Stopped {
+            self.stop_reason.get_or_init(|| error.message.clone());
+        }
+        located(&self.sources, error.location, &error.message)
+    }
+
+    /// Returns the failure for an error in the formula called `name`.
+    #[cold]
+    fn failure(&self, name: &str, error: &mpcal_eval::Error) -> Failure {
+        Failure::Evaluation(name.into(), EvalError(self.message(error)))
+    }
+
+    /// Returns a hash of the source text, so that a search cannot resume from the checkpoint of another specification.
+    fn identity(&self) -> u128 {
+        let texts: Vec<_> = self.sources.files().map(|file| &file.text[..]).collect();
+        Fingerprint::of_value(&(texts, self.program.layout_description())).bits()
+    }
+}
+
+impl Specification {
+    /// Compiles the specification and checks its assumptions.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `compilation` has errors or no configuration, if an assumption does not hold, or if the configuration
+    /// names a formula that cannot be checked.
+    pub fn new(compilation: &SpecCompilation, options: SpecificationOptions) -> Result<Self, SetupError> {
+        let spec = compilation.spec().ok_or_else(|| match compilation.has_errors() {
+            true => SetupError::Configuration(compilation.report(false)),
+            false => SetupError::Configuration("the specification has no configuration".to_owned()),
+        })?;
+        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation } = options;
+        let mut own = mpcal_eval::Options::default();
+        (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
+        (own.deadline, own.interrupt) =
+            (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
+        let sources = compilation.sources();
+        let program = Program::new(spec, own).map_err(|error| {
+            let convert = |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
+                ErrorKind::Stopped => SetupError::Stopped(error.message),
+                _ => class(located(sources, error.location, &error.message)),
+            };
+            match error {
+                mpcal_eval::SetupError::FalseAssumption(at) => {
+                    SetupError::FalseAssumption(span(at), located(sources, Some(at), "this assumption is false"))
+                }
+                mpcal_eval::SetupError::Assumption(error) => convert(error, SetupError::Assumption),
+                mpcal_eval::SetupError::Formula(error) => convert(error, SetupError::Configuration),
+                other => SetupError::Configuration(format!("{other:?}")),
+            }
+        })?;
+        let checks = program.checks();
+        let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
+        let properties = checks.liveness.iter().map(property).collect();
+        let marks_initial = !(checks.initial.is_empty() && checks.constraints.is_empty()) || program.width() == 0;
+        let context = SpecificationContext {
+            sources: sources.clone(),
+            max_level: if program.is_stateful() { Some(u32::MAX - 1) } else { marks_initial.then_some(2) },
+            shows_alias: alias,
+            is_breadth_first: AtomicBool::new(false),
+            is_witnessed: checks.possibilities.iter().map(|_| AtomicBool::new(false)).collect(),
+            stop_reason: OnceLock::new(),
+            program: Arc::new(program),
+        };
+        Ok(Self { context: Arc::new(context), properties, has_started: AtomicBool::new(false) })
+    }
+
+    /// Returns `false` if the configuration names no behaviours, so that only the assumptions are checked.
+    #[must_use]
+    pub fn has_behaviour(&self) -> bool {
+        self.context.program.has_behaviour()
+    }
+
+    /// Model-checks this system with [`check`], using the liveness properties from its configuration. A specification
+    /// that uses `TLCGet` or `TLCSet` is checked on one thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails in the same cases as [`check`].
+    pub fn check(&self, search: &SearchOptions, on_progress: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
+        let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
+        self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
+        check(self, &self.properties, &SearchOptions { threads, ..search.clone() }, on_progress)
+    }
+
+    /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Failure::Invariant`] with the name of an entry that does not hold, or the error of its evaluation.
+    pub fn check_postconditions(&self, report: &Report) -> Result<(), Failure> {
+        let SpecificationContext { program, is_witnessed, .. } = &*self.context;
+        program.update_statistics(|statistics| {
+            (statistics.generated, statistics.distinct) = (report.generated, report.distinct);
+            (statistics.diameter, statistics.queue) = (report.depth, 0);
+        });
+        let mut evaluator = Evaluator::new(program.clone());
+        for check in &program.checks().postconditions {
+            if !evaluator.holds(check.predicate).map_err(|error| self.context.failure(&check.name, &error))? {
+                return Err(Failure::Invariant(check.name.clone()));
+            }
+        }
+        let mut all = program.checks().possibilities.iter().zip(is_witnessed);
+        let missing = all.find(|(_, is_witnessed)| !is_witnessed.load(Ordering::Relaxed));
+        missing.map_or(Ok(()), |(check, _)| Err(Failure::Invariant(check.name.clone())))
+    }
+
+    /// Returns the names of the invariants and properties that are checked, each once.
+    #[must_use]
+    pub fn property_names(&self) -> Vec<&str> {
+        let checks = self.context.program.checks();
+        let safety = checks.invariants.iter().chain(&checks.initial).chain(&checks.steps).map(|check| &*check.name);
+        let mut names = Vec::new();
+        for name in safety.chain(self.properties.iter().map(|property| &*property.name)) {
+            names.extend((!names.contains(&name)).then_some(name));
+        }
+        names
+    }
+
+    /// Returns the liveness properties, one for each temporal conjunct of a `PROPERTY`.
+    #[must_use]
+    pub fn properties(&self) -> &[Property] {
+        &self.properties
+    }
+
+    /// Returns a warning for each `CHOOSE` that followed the order of the generated Rust where TLC may choose another
+    /// value. Only a module with an algorithm follows that order.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<Diagnostic> {
+        let warning = |(at, [chosen, other]): (Location, [String; 2])| {
+            Diagnostic::warning("choose-order", span(at), "TLC may choose another value here")
+                .because(format!("both {chosen} and {other} qualify; the generated Rust and this check take the first"))
+                .help("make the condition select one value, or use `with` or `\\E` if any value will do")
+        };
+        self.context.program.order_dependent_terms().into_iter().map(warning).collect()
+    }
+
+    /// Returns the definition of the action that a counterexample shows as `label`, such as `Send(1)`.
+    #[must_use]
+    pub fn action_span(&self, label: &str) -> Option<Span> {
+        let name = label.split('(').next()?;
+        self.context.program.labels().find(|(known, _)| *known == name).map(|(_, at)| span(at))
+    }
+
+    /// Returns `true` if `failure` comes from an `Assert` whose condition is false.
+    #[must_use]
+    pub fn is_failed_assertion(failure: &Failure) -> bool {
+        match failure {
+            Failure::Step(message) => message.contains(ASSERTION),
+            Failure::Evaluation(_, EvalError(message)) => message.contains(ASSERTION),
+            Failure::Invariant(_) | Failure::Property(..) => false,
+        }
+    }
+}
+
+impl System for Specification {
+    type Worker = SpecificationWorker;
+
+    fn width(&self) -> usize {
+        self.context.program.width() + usize::from(self.context.max_level.is_some())
+    }
+
+    fn worker(&self) -> Result<SpecificationWorker, EvalError> {
+        Ok(SpecificationWorker::new(self.context.clone()))
+    }
+
+    fn temporal_assumptions(&self) -> Vec<Formula> {
+        self.context.program.checks().fairness.iter().map(formula).collect()
+    }
+
+    fn is_step_predicate(&self, predicate: usize) -> bool {
+        self.context.program.is_step_predicate(predicate)
+    }
+
+    fn checks_states_on_discovery(&self) -> bool {
+        true
+    }
+
+    fn stop_reason(&self) -> Option<String> {
+        let exit = || {
+            self.context.program.is_exiting().then(|| "the specification has called TLCSet(\"exit\", TRUE)".to_owned())
+        };
+        self.context.stop_reason.get().cloned().or_else(exit)
+    }
+
+    fn keep(&self) -> Option<Vec<u8>> {
+        let is_witnessed: Vec<_> = self.context.is_witnessed.iter().map(|flag| flag.load(Ordering::Relaxed)).collect();
+        postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), is_witnessed)).ok()
+    }
+
+    fn recall(&self, saved: &[u8], _: &StateVector) -> Result<(), String> {
+        let mismatch = || "the checkpoint belongs to another specification or another configuration".to_owned();
+        let (identity, values, is_witnessed): (u128, Vec<u8>, Vec<bool>) =
+            postcard::from_bytes(saved).map_err(|_| mismatch())?;
+        if identity != self.context.identity() || !self.context.program.restore_values(&values) {
+            return Err(mismatch());
+        }
+        self.context
+            .is_witnessed
+            .iter()
+            .zip(is_witnessed)
+            .for_each(|(flag, value)| flag.store(value, Ordering::Relaxed));
+        self.has_started.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn initial(&self) -> Result<Vec<u32>, EvalError> {
+        let mut all = Vec::new();
+        self.each_initial(&mut |state| {
+            all.extend_from_slice(state);
+            ControlFlow::Continue(())
+        })?;
+        Ok(all)
+    }
+
+    fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
+        let (mut evaluator, mut row, mut count) = (Evaluator::new(self.context.program.clone()), Vec::new(), 0);
+        evaluator.mute(self.has_started.swap(true, Ordering::Relaxed));
+        let result = evaluator.each_initial(&mut |state| {
+            row.clear();
+            row.extend(state.iter().copied().chain(self.context.max_level.map(|_| 1)));
+            count += 1;
+            visit(&row)
+        });
+        self.context.program.update_statistics(|statistics| statistics.initial = statistics.initial.max(count));
+        result.map_err(|error| EvalError(self.context.message(&error)))
+    }
+}

@@ -1,0 +1,304 @@
+//! The per-thread part of a [`Specification`](super::Specification): successors, checks and fingerprints.
+//!
+//! Constraints are applied to each successor as it is generated, as in TLC. A successor that a constraint drops is still
+//! checked against the invariants and action properties.
+
+use std::cell::RefCell;
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use mpcal_eval::{Check, Error, Evaluator};
+
+use super::SpecificationContext;
+use crate::model::expansion::{Expansion, ExpansionView};
+use crate::model::fingerprint::Fingerprint;
+use crate::model::system::{Action, Component, ComponentValue, Failure, StateStatus, StateVector, Worker};
+
+/// The [`Worker`] of a [`Specification`](super::Specification).
+pub struct SpecificationWorker {
+    context: Arc<SpecificationContext>,
+    evaluator: Evaluator,
+    /// The evaluator for the methods that display states, created on first use.
+    display: RefCell<Option<Evaluator>>,
+    /// The state whose fingerprint was computed last: each component with its part of the fingerprint.
+    parts: Vec<(u32, Fingerprint)>,
+    fingerprint: Fingerprint,
+    /// The number of steps of each action.
+    taken: Vec<u64>,
+    /// The number of generated states that have not been reported as steps.
+    uncounted: u64,
+}
+
+/// The name under which an error in a liveness property or a fairness condition is reported.
+const TEMPORAL: &str = "a temporal formula";
+
+impl SpecificationContext {
+    /// Makes `state` the evaluator's current state, and returns its level, or 0 if states have none.
+    #[inline]
+    fn load(&self, evaluator: &mut Evaluator, state: &StateVector) -> u32 {
+        let (own, level) = state.split_at(self.program.width());
+        let level = level.first().copied().unwrap_or(0);
+        evaluator.load(own);
+        evaluator.set_level(level);
+        level
+    }
+
+    /// Returns the first of `checks` that is false.
+    #[inline]
+    fn first_false<'c>(
+        &self,
+        checks: &'c [Check],
+        mut holds: impl FnMut(usize) -> Result<bool, Error>,
+    ) -> Result<Option<&'c Check>, Failure> {
+        for check in checks {
+            if !holds(check.predicate).map_err(|error| self.failure(&check.name, &error))? {
+                return Ok(Some(check));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Checks the invariants in the current state, and the initial conditions of properties if its level is 1.
+    #[inline]
+    fn check_current(&self, evaluator: &mut Evaluator, level: u32) -> Result<(), Failure> {
+        let checks = self.program.checks();
+        for list in [&checks.invariants[..], if level == 1 { &checks.initial } else { &[] }] {
+            if let Some(check) = self.first_false(list, |predicate| evaluator.holds(predicate))? {
+                return Err(Failure::Invariant(check.name.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Records the entries of `_POSSIBLE` that hold: the actions on the selected step if `is_step` is `true`, and
+    /// otherwise the predicates in the current state.
+    fn find_witnesses(&self, evaluator: &mut Evaluator, is_step: bool) -> Result<(), Failure> {
+        for (check, flag) in self.program.checks().possibilities.iter().zip(&self.is_witnessed) {
+            if !flag.load(Ordering::Relaxed) && self.program.is_step_predicate(check.predicate) == is_step {
+                let holds = evaluator.holds(check.predicate).map_err(|error| self.failure(&check.name, &error))?;
+                flag.fetch_or(holds, Ordering::Relaxed);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the selected step. Returns `true` if the search must follow it, and the action property that it violates.
+    #[inline]
+    fn check_step(&self, evaluator: &mut Evaluator) -> Result<(bool, Option<&Check>), Failure> {
+        let checks = self.program.checks();
+        let is_allowed = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none()
+            && self.first_false(&checks.action_constraints, |predicate| evaluator.holds(predicate))?.is_none();
+        // A dropped state that fails an invariant is followed all the same, so that the search reports it.
+        let is_followed = is_allowed
+            || !checks.invariants.iter().all(|check| evaluator.holds_next(check.predicate).is_ok_and(|holds| holds));
+        if is_allowed && !checks.possibilities.is_empty() {
+            self.find_witnesses(evaluator, true)?;
+        }
+        let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate))?;
+        Ok((is_followed || violated.is_some(), violated))
+    }
+
+    /// Returns the change to the level component for a step from a state with this level, if there is one.
+    #[inline]
+    fn level_change(&self, level: u32) -> Option<[u32; 2]> {
+        self.max_level.filter(|max| level < *max).map(|_| [self.program.width() as u32, level + 1])
+    }
+}
+
+impl SpecificationWorker {
+    pub(super) fn new(context: Arc<SpecificationContext>) -> Self {
+        let parts: Vec<_> =
+            (0..context.program.width() as u32).map(|at| (0, Fingerprint::of_component(at, 0))).collect();
+        Self {
+            evaluator: Evaluator::new(context.program.clone()),
+            display: RefCell::new(None),
+            fingerprint: Fingerprint::of(&vec![0; parts.len()]),
+            parts,
+            taken: vec![0; context.program.labels().len()],
+            uncounted: 0,
+            context,
+        }
+    }
+
+    /// Checks `state`, and calls `visit` with the index of each successor that the search must follow.
+    #[inline(always)]
+    fn explore(
+        &mut self,
+        state: &StateVector,
+        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize) -> Result<(), Error>,
+    ) -> Result<StateStatus, Failure> {
+        let Self { context, evaluator, parts, taken, uncounted, .. } = self;
+        let (level, checks) = (context.load(evaluator, state), context.program.checks());
+        context.check_current(evaluator, level)?;
+        if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
+            return Ok(StateStatus::Excluded);
+        }
+        context.find_witnesses(evaluator, false)?;
+        let computed = evaluator.compute_successors();
+        let (count, mut followed) = (evaluator.successors().len(), 0);
+        if context.program.is_stateful() {
+            context.program.update_statistics(|statistics| {
+                statistics.walks += u64::from(level == 1);
+                statistics.distinct += 1;
+                statistics.generated += count as u64 + u64::from(level == 1);
+                statistics.diameter = statistics.diameter.max(level.into());
+            });
+        }
+        let has_step_checks = [&checks.constraints, &checks.action_constraints, &checks.steps, &checks.possibilities]
+            .iter()
+            .any(|list| !list.is_empty());
+        for at in 0..count {
+            let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
+            let (is_followed, violated) = if has_step_checks {
+                evaluator.select(at);
+                context.check_step(evaluator)?
+            } else {
+                (true, None)
+            };
+            taken[label as usize] += 1;
+            *uncounted += u64::from(weight) - u64::from(is_followed);
+            if is_followed {
+                followed += 1;
+                visit(evaluator, parts, at).map_err(|error| context.failure("the VIEW", &error))?;
+            }
+            if let Some(check) = violated {
+                return Err(Failure::Property(check.name.clone(), Action { process: 0, way: at as u32 }));
+            }
+        }
+        computed.map_err(|error| Failure::Step(context.message(&error).into()))?;
+        if followed == 0 && count > 0 {
+            // The search counts one generated state for this status.
+            *uncounted -= 1;
+            return Ok(StateStatus::MayEnd);
+        }
+        Ok(StateStatus::Goes)
+    }
+
+    /// Runs `work` on the display evaluator, with `state` as its current state.
+    fn displaying<T>(&self, state: &StateVector, work: impl FnOnce(&mut Evaluator) -> T) -> T {
+        let mut display = self.display.borrow_mut();
+        let evaluator = display.get_or_insert_with(|| Evaluator::new(self.context.program.clone()));
+        evaluator.mute(true);
+        self.context.load(evaluator, state);
+        work(evaluator)
+    }
+}
+
+fn components(values: Vec<(Arc<str>, mpcal_values::Value)>) -> Vec<Component> {
+    values
+        .into_iter()
+        .map(|(name, value)| Component { name: name.to_string(), value: ComponentValue::Value(value) })
+        .collect()
+}
+
+impl Worker for SpecificationWorker {
+    #[inline]
+    fn key(&mut self, state: &StateVector) -> Fingerprint {
+        if self.context.program.identifies_states() {
+            self.context.load(&mut self.evaluator, state);
+            // A state without a view gets its plain fingerprint. The error is reported for a step that reaches it.
+            return self.evaluator.digest(None).map_or_else(|_| Fingerprint::of(state), Fingerprint::of_digest);
+        }
+        for (at, ((known, part), value)) in (0..).zip(self.parts.iter_mut().zip(state)) {
+            if known != value {
+                let new = Fingerprint::of_component(at, *value);
+                self.fingerprint = self.fingerprint.changed(part.distance_to(new));
+                (*known, *part) = (*value, new);
+            }
+        }
+        self.fingerprint
+    }
+
+    fn steps(
+        &mut self,
+        state: &StateVector,
+        visit: &mut impl FnMut(Action, &StateVector),
+    ) -> Result<StateStatus, Failure> {
+        let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
+        let mut next = state.to_vec();
+        self.evaluator.mute(self.context.is_breadth_first.load(Ordering::Relaxed));
+        let status = self.explore(state, |evaluator, _, at| {
+            next.copy_from_slice(state);
+            evaluator.changes(at).iter().chain(&level).for_each(|[component, id]| next[*component as usize] = *id);
+            visit(Action { process: 0, way: at as u32 }, &next);
+            Ok(())
+        });
+        self.evaluator.mute(false);
+        self.uncounted = 0;
+        status
+    }
+
+    fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
+        let (identifies_states, mut changes) = (self.context.program.identifies_states(), Vec::new());
+        scratch.with_own_deltas(|expansion, deltas| {
+            for state in states {
+                let key = self.key(state);
+                let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
+                expansion.keys.push(key);
+                expansion.push(|from, steps| {
+                    self.explore(state, |evaluator, parts, at| {
+                        let distance = if identifies_states {
+                            key.distance_to(Fingerprint::of_digest(evaluator.digest(Some(at))?))
+                        } else {
+                            let change = |[at, id]: &[u32; 2]| {
+                                parts[*at as usize].1.distance_to(Fingerprint::of_component(*at, *id))
+                            };
+                            evaluator.changes(at).iter().map(change).fold(Fingerprint::default(), Fingerprint::changed)
+                        };
+                        let changes = match level {
+                            None => evaluator.changes(at),
+                            Some(level) => {
+                                changes.clear();
+                                changes.extend(evaluator.changes(at).iter().chain([&level]));
+                                &changes
+                            }
+                        };
+                        steps.extend(from, [(deltas.push(changes, distance), 1)]);
+                        Ok(())
+                    })
+                });
+            }
+            expansion.uncounted = std::mem::take(&mut self.uncounted);
+        })
+    }
+
+    fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure> {
+        self.context.load(&mut self.evaluator, state);
+        self.evaluator.holds(predicate).map_err(|error| self.context.failure(TEMPORAL, &error))
+    }
+
+    fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+        self.context.load(&mut self.evaluator, state);
+        self.evaluator.select_state(next);
+        self.evaluator.holds(predicate).map_err(|error| self.context.failure(TEMPORAL, &error))
+    }
+
+    fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
+        let level = self.context.load(&mut self.evaluator, state);
+        self.evaluator.mute(true);
+        let result = self.context.check_current(&mut self.evaluator, level);
+        self.evaluator.mute(false);
+        result
+    }
+
+    fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
+        (String::new(), self.displaying(state, |evaluator| evaluator.describe(action.way as usize)))
+    }
+
+    fn components(&self, state: &StateVector) -> Vec<Component> {
+        components(self.displaying(state, |evaluator| {
+            evaluator.select_state(state);
+            self.context.shows_alias.then(|| evaluator.alias()).flatten().unwrap_or_else(|| evaluator.variables())
+        }))
+    }
+
+    fn variables(&self, state: &StateVector) -> Vec<Component> {
+        components(self.displaying(state, Evaluator::variables))
+    }
+
+    fn taken(&self) -> Vec<(String, String, u64)> {
+        let all = self.context.program.labels().zip(&self.taken).enumerate();
+        let shown = all.filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
+        shown.map(|(_, ((name, _), count))| (String::new(), name.to_owned(), *count)).collect()
+    }
+}
