@@ -24,7 +24,7 @@ pub(crate) use self::run::Run;
 pub use self::run::{Options, Statistics};
 use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
-pub(crate) use self::symbolic::{Size, MAX_ELEMENTS};
+pub(crate) use self::symbolic::Size;
 use crate::spec::{Dialect, Location};
 use crate::value::{Kind, SharedValues, Store, ValueId};
 

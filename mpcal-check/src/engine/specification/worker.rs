@@ -109,12 +109,13 @@ impl SpecificationWorker {
     pub(super) fn new(context: Arc<SpecificationContext>) -> Self {
         let parts: Vec<_> =
             (0..context.program.width() as u32).map(|at| (0, Fingerprint::of_component(at, 0))).collect();
+        let taken = vec![0; context.program.labels().len()];
         Self {
             evaluator: Evaluator::new(context.program.clone()),
             display: RefCell::new(None),
             fingerprint: Fingerprint::of(&vec![0; parts.len()]),
             parts,
-            taken: vec![0; context.program.labels().len()],
+            taken,
             uncounted: 0,
             context,
         }
