@@ -14,7 +14,7 @@ use super::speed::{provenance, ratio};
 use crate::corpus::inputs::RAFT;
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (directory, limit) = (session.copy(RAFT, "tla")?, session.limit(600));
+    let (directory, limit) = (session.copy(RAFT, "tla")?, session.limit(7200));
     let example = events(&read_lossy(&directory.join("example.ndjson"))?);
     let mut traces = vec![("damaged", damage(&example)?, false), ("example", example, true)];
     session.select(&mut traces, |(name, ..)| name)?;

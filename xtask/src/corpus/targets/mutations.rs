@@ -45,10 +45,13 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             Ok((label, mutant, tlc))
         })?;
         for ((_, model, mutation), (label, mutant, tlc)) in batch.iter().zip(judged) {
-            // An evaluation error refutes nothing, so such mutants share a half with those that pass.
+            // An evaluation error refutes nothing, so such mutants share a half with those that pass, and get at
+            // most a tenth of the total.
             let is_error = tlc.verdict() == Verdict::EvaluationError;
             let is_refuted = tlc.verdict() != Verdict::Success && !is_error;
-            let has_room = count < wanted && (is_refuted || count - refuted_count < wanted / 2);
+            let has_room = count < wanted
+                && (is_refuted || count - refuted_count < wanted / 2)
+                && (!is_error || error_count < wanted.div_ceil(10));
             if !tlc.verdict().is_conclusive() || !has_room {
                 discarded_count += 1;
                 continue;

@@ -22,8 +22,8 @@ pub(crate) struct Options {
     /// Leave out the models whose name contains this string; may be repeated
     #[arg(long, value_name = "STRING")]
     pub(super) skip: Vec<String>,
-    /// The time limit for each checker on each model [default: 30 for tlc-tests and mutations, 7200 for large,
-    /// otherwise 600]
+    /// The time limit for each checker on each model [default: 30 for tlc-tests and mutations, 7200 for large and
+    /// etcd-trace, otherwise 600]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     time_limit: Option<u64>,
     /// Run this mpcal-build instead of building one
