@@ -5,6 +5,8 @@
 
 mod cargo;
 pub(crate) mod inputs;
+#[cfg(feature = "cli")]
+mod spec;
 
 #[cfg(feature = "interpret")]
 use std::collections::HashMap;

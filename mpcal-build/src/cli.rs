@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | 0 | success |
 //! | 1 | the model has errors, a check failed, or `--check` found an outdated file |
-//! | 2 | invalid usage, or a file cannot be read or written |
+//! | 2 | invalid usage, a file cannot be read or written, or memory ran out |
 //! | 130 | interrupted by Ctrl-C |
 
 mod check;
@@ -15,14 +15,17 @@ mod explain_trace;
 mod files;
 mod fmt;
 mod graph;
+mod host;
 mod init;
 mod itf;
+mod limits;
 #[cfg(feature = "lsp")]
 mod lsp;
 mod manual;
 mod pluscal;
 mod replay;
 mod report;
+mod route;
 mod rust;
 mod tla;
 mod tlc;
@@ -64,7 +67,7 @@ Examples:
 Exit codes:
   0     success
   1     the model has errors, a check failed, or `--check` found an outdated file
-  2     invalid usage, or a file cannot be read or written
+  2     invalid usage, a file cannot be read or written, or memory ran out
   130   interrupted by Ctrl-C"
 )]
 struct Cli {
@@ -132,7 +135,7 @@ enum Exit {
     Success = 0,
     /// The model has errors, a check failed, or `--check` found an outdated file.
     Failure = 1,
-    /// The arguments are invalid, or a file cannot be read or written.
+    /// The arguments are invalid, a file cannot be read or written, or memory ran out.
     Usage = 2,
     /// Ctrl-C stopped the command. Shells use the same code for a process that `SIGINT` has killed.
     Interrupted = 130,
@@ -153,6 +156,7 @@ pub fn main_with(linked: &Linked) -> ExitCode {
 }
 
 fn run(linked: Option<&Linked>) -> ExitCode {
+    limits::start_clock();
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return ExitCode::from(report_usage_error(&error) as u8),

@@ -164,13 +164,24 @@ pub(crate) fn has_block(source: &Source) -> bool {
     header::mpcal_blocks(&source.text).next().is_some()
 }
 
+/// Returns `true` if the file has the keyword `--mpcal` outside a line comment, even if no valid block follows it.
+#[must_use]
+pub fn mentions_mpcal_block(source: &Source) -> bool {
+    let mentions = |line: &str| {
+        line.split_once("--mpcal")
+            .is_some_and(|(before, after)| !before.contains("\\*") && after.chars().next().is_none_or(char::is_whitespace))
+    };
+    has_block(source) || source.text.lines().any(mentions)
+}
+
 /// Returns the language of the file's block, or `None` if the file has neither an MPCal block nor a PlusCal algorithm.
 pub(crate) fn dialect(source: &Source) -> Option<Dialect> {
     header::find(source).map(|header| header.dialect)
 }
 
 /// Returns `true` if the file contains a PlusCal algorithm and no MPCal block.
-pub(crate) fn has_plain_algorithm(source: &Source) -> bool {
+#[must_use]
+pub fn has_plain_algorithm(source: &Source) -> bool {
     dialect(source).is_some_and(|dialect| dialect != Dialect::Mpcal)
 }
 

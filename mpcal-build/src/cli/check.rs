@@ -1,17 +1,20 @@
 //! `mpcal-build check`: runs the compiler's passes and reports their diagnostics, without writing any output.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::{report, Exit, MessageFormat};
+use super::{report, route, Exit, MessageFormat};
 use crate::Config;
-use mpcal_compiler::Compilation;
+use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation};
 
 /// Check models for errors without writing any file.
 ///
 /// Reports every error and warning that translating a model to PlusCal or compiling it to Rust would report. It does
 /// not explore the model's states: use `verify` for that.
+///
+/// For a TLA+ module without an MPCal block, it reports the errors in the module, in the modules that it uses and in its
+/// configuration.
 ///
 /// A file without the PlusCal translation markers is accepted, even if it declares no process, unless `--only pluscal`
 /// is given.
@@ -27,7 +30,7 @@ Examples:
   # Fail on any dynamically typed value, and print the diagnostics as JSON
   mpcal-build check --deny untyped --message-format json models/*.tla")]
 pub(super) struct Check {
-    /// The models to check.
+    /// The models or TLA+ modules to check.
     #[arg(required = true)]
     files: Vec<PathBuf>,
     /// Report only the diagnostics of this back end.
@@ -51,10 +54,23 @@ impl Check {
     }
 
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let check_file = |file: &PathBuf| {
-            report::compile(config, file, format, |c| self.run_back_ends(c)).map_or_else(|e| e, |_| Exit::Success)
-        };
-        self.files.iter().map(check_file).max().unwrap_or(Exit::Success)
+        self.files.iter().filter_map(|file| self.check(file, config, format).err()).max().unwrap_or(Exit::Success)
+    }
+
+    fn check(&self, file: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
+        let unreadable = |error| report::file_error(format, &error);
+        let source = config.source(file).map_err(unreadable)?;
+        let is_mpcal = mentions_mpcal_block(&source);
+        let mut shown = Vec::new();
+        if is_mpcal || has_plain_algorithm(&source) || self.only.is_some() {
+            shown = report::compile(config, file, format, |c| self.run_back_ends(c))?.diagnostics();
+        }
+        if is_mpcal || self.only.is_some() {
+            return Ok(());
+        }
+        let configuration = config.configuration_of(file).map_err(unreadable)?;
+        let compilation = route::compile_spec(source, configuration, config);
+        route::show_new(&compilation, &shown, format)
     }
 
     /// Runs the selected back ends, and returns `true` if they all produce output.

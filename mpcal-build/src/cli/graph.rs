@@ -6,19 +6,19 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use mpcal_check::{Interpreted, StateStatus, System, Worker};
+use mpcal_check::{StateStatus, System, Worker};
 
 /// The maximum number of states in a graph. A larger graph is unreadable.
 const MAX_STATES: usize = 2_000;
 
 /// Explores the state graph breadth-first, and returns it in the DOT language.
 ///
-/// A node shows its state's variables, and an edge shows the process and label of its step. Initial states have a thick
+/// A node shows its state's variables, and an edge shows its action, or its process and label. Initial states have a thick
 /// border, and states with a violation are red. Self-loops are omitted. Fails if there are too many states.
-pub(super) fn dot(system: &Interpreted, checks_deadlock: bool) -> Result<String, String> {
+pub(super) fn dot(system: &impl System, checks_deadlock: bool) -> Result<String, String> {
     let (mut worker, initial) = (system.worker().map_err(|e| e.0)?, system.initial().map_err(|e| e.0)?);
     let mut states = StateIndex::default();
-    initial.chunks(system.width()).for_each(|row| _ = states.number(row));
+    initial.chunks(system.width().max(1)).for_each(|row| _ = states.number(row));
     let (initial_count, mut at) = (states.rows.len(), 0);
     let mut text = "digraph states {\n  node [shape=box, fontname=monospace]\n  edge [fontname=monospace]\n".to_owned();
     while let Some(row) = states.rows.get(at).cloned() {
@@ -41,7 +41,8 @@ pub(super) fn dot(system: &Interpreted, checks_deadlock: bool) -> Result<String,
         edges.sort();
         edges.dedup();
         for (to, (process, label)) in edges.into_iter().filter(|(to, _)| *to != at) {
-            let _ = writeln!(text, "  s{at} -> s{to} [label=\"{}\"]", quoted(&format!("{process}: {label}")));
+            let step = if process.is_empty() { label } else { format!("{process}: {label}") };
+            let _ = writeln!(text, "  s{at} -> s{to} [label=\"{}\"]", quoted(&step));
         }
         at += 1;
     }

@@ -6,7 +6,7 @@
 use mpcal_check::{ComponentValue, Report, State, Verdict};
 use serde_json::{json, Map, Value as Json};
 
-use super::values;
+use super::{report, values};
 
 /// Returns the counterexample of `report` as an ITF trace, or `None` if there is no counterexample. `file` is the
 /// model's path.
@@ -48,7 +48,7 @@ pub(super) fn behaviour(file: &str, status: &str, description: &str, states: &[S
 }
 
 fn state_to_json(n: usize, state: &State) -> Json {
-    let step = state.step.as_ref().map(|(process, label)| format!("{process} takes {label}"));
+    let step = state.step.as_ref().map(report::step);
     let mut fields = Map::from_iter([("#meta".to_owned(), json!({ "index": n, "step": step }))]);
     for component in &state.components {
         let value_json = match &component.value {

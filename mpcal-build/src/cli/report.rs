@@ -1,6 +1,6 @@
 //! Error reporting on standard error, as text or JSON: compiler diagnostics, and usage and IO errors.
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::path::Path;
 
 use serde_json::json;
@@ -105,4 +105,22 @@ pub(super) fn as_json(sources: &Sources, d: &Diagnostic) -> serde_json::Value {
         "further": d.further.iter().map(location).collect::<Vec<_>>(),
         "help": d.help,
     })
+}
+
+/// Prints a remark that is neither an error nor a result to standard error.
+pub(super) fn note(format: MessageFormat, notice: &str) {
+    // A closed standard error must not stop a search.
+    let _ = match format {
+        MessageFormat::Human => writeln!(std::io::stderr(), "note: {notice}"),
+        MessageFormat::Json => writeln!(std::io::stderr(), "{}", json!({ "notice": notice })),
+    };
+}
+
+/// Describes a step: the process and its label, or the action of a plain specification, which has no process.
+pub(super) fn step((process, label): &(String, String)) -> String {
+    if process.is_empty() {
+        label.clone()
+    } else {
+        format!("{process} takes {label}")
+    }
 }

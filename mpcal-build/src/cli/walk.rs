@@ -2,12 +2,16 @@
 
 use std::io::{self, BufRead, IsTerminal};
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use mpcal_check::{End, InteractiveStepper, Interpreted, State, Worker};
-use mpcal_compiler::diagnostic::Severity;
+use mpcal_check::{End, InteractiveStepper, Interpreted, Specification, SpecificationOptions, State, System, Worker};
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
+use mpcal_compiler::{Compilation, Sources, SpecCompilation};
 
 use super::files::print;
-use super::{report, Exit, MessageFormat};
+use super::host::ProcessHost;
+use super::route::{self, Engine, Refusal};
+use super::{limits, report, Exit, MessageFormat};
 use crate::Config;
 
 /// Step through a model interactively.
@@ -25,91 +29,135 @@ Examples:
   # Take a fixed sequence of steps
   printf '1\\n2\\n1\\n' | mpcal-build walk lock.tla")]
 pub(super) struct Walk {
-    /// The model, or a module that extends or instantiates it.
+    /// The TLA+ module: a specification, a model, or a module that extends or instantiates one.
     file: PathBuf,
+    /// Step through the TLA+ translation of an MPCal model, as a plain specification.
+    #[arg(long)]
+    as_tla: bool,
+    /// Let operators such as `IOExec` run commands. Use this only for specifications that you trust.
+    #[arg(long)]
+    allow_commands: bool,
+    /// The random seed for operators such as `RandomElement`.
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    seed: u64,
 }
 
 const HELP: &str = "enter the number of a step, `b` to go back, `s` to show the whole state, or `q` to quit\n";
 
 impl Walk {
     pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
-        self.walk(config, format).unwrap_or_else(|exit| exit)
+        let engine = if self.as_tla { Engine::Plain } else { Engine::Automatic };
+        route::route(
+            &self.file,
+            config,
+            engine,
+            format,
+            |compilation| self.archetypes(compilation, config, format),
+            |compilation, _| self.plain(compilation, config, format).unwrap_or_else(|exit| exit),
+        )
     }
 
-    fn walk(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
-        let compilation = report::compile(config, &self.file, format, |c| c.checkable_model().is_some())?;
+    fn archetypes(&self, compilation: &Compilation, config: &Config, format: MessageFormat) -> Result<Exit, Refusal> {
+        let fail = |message: String| {
+            Refusal::of_error(&message).map_or_else(|| Ok(report::model_error(format, &self.file, &message)), Err)
+        };
+        let system = match Interpreted::with_warnings(compilation, None) {
+            Ok(system) => system,
+            Err(message) => return fail(message),
+        };
+        let walk = match start(&system) {
+            Ok(walk) => walk,
+            Err(message) => return fail(message),
+        };
+        if let Some(refusal) = walk.failure().and_then(Refusal::of_failure) {
+            return Err(refusal);
+        }
+        let warnings = || report::apply_deny(config, system.warnings());
+        Ok(interact(walk, true, compilation.sources(), warnings, format).unwrap_or_else(|exit| exit))
+    }
+
+    fn plain(&self, compilation: &SpecCompilation, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         let fail = |message: String| report::model_error(format, &self.file, &message);
-        mpcal_compiler::with_stack(|| {
-            let system = Interpreted::with_warnings(&compilation, None).map_err(fail)?;
-            let mut walk = InteractiveStepper::new(&system).map_err(|error| fail(error.to_string()))?;
-            if walk.choices().len() == 1 {
-                walk.take(0);
-            }
-            let (mut lines, prompt) = (io::stdin().lock().lines(), if io::stdin().is_terminal() { "> " } else { "" });
-            let mut text = describe(&walk, None);
-            let mut warned = Vec::new();
-            loop {
-                let mut warnings = report::apply_deny(config, system.warnings());
-                warnings.retain(|warning| !warned.contains(warning));
-                report::show(compilation.sources(), &warnings, format);
-                warned.extend(warnings);
-                let exit =
-                    if warned.iter().any(|d| d.severity == Severity::Error) { Exit::Failure } else { Exit::Success };
-                print(&format!("{text}{prompt}"), format)?;
-                let Some(Ok(line)) = lines.next() else { return Ok(exit) };
-                text = match line.trim() {
-                    "q" => return Ok(exit),
-                    "s" => describe(&walk, None),
-                    "b" => navigate(&mut walk, InteractiveStepper::back, "cannot go back from the initial state\n"),
-                    number => {
-                        let choice = number.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
-                        navigate(&mut walk, |walk| choice.is_some_and(|choice| walk.take(choice)), HELP)
-                    }
-                };
-            }
-        })
+        let mut options = SpecificationOptions::default();
+        options.seed = self.seed;
+        options.memory = limits::value_budget();
+        options.host = Some(Arc::new(ProcessHost::new(format, self.allow_commands)));
+        let system = Specification::new(compilation, options).map_err(|error| fail(error.to_string()))?;
+        if !system.has_behaviour() {
+            return Err(fail("there are no steps to take: the configuration has no `SPECIFICATION`".to_owned()));
+        }
+        let warnings = || report::apply_deny(config, system.warnings());
+        interact(start(&system).map_err(fail)?, false, compilation.sources(), warnings, format)
     }
 }
 
-/// Performs one move of the interactive `walk` command, such as taking a step or going back, and returns the text to
-/// show to the user.
-///
-/// The closure `step` makes the move, and returns `false` if the move is impossible. The text is then `error`.
-/// Otherwise the text describes how the state changed.
-fn navigate<W: Worker>(
-    walk: &mut InteractiveStepper<W>,
-    step: impl FnOnce(&mut InteractiveStepper<W>) -> bool,
-    error: &str,
-) -> String {
-    let before = walk.state();
-    if step(walk) {
-        describe(walk, before.as_ref())
-    } else {
-        error.to_owned()
+/// Starts a walk, in the initial state if there is only one.
+fn start<S: System>(system: &S) -> Result<InteractiveStepper<S::Worker>, String> {
+    let mut walk = InteractiveStepper::new(system).map_err(|error| error.to_string())?;
+    if walk.choices().len() == 1 {
+        walk.take(0);
+    }
+    Ok(walk)
+}
+
+/// Reads commands from standard input until the user quits. `has_processes` is `false` for a plain specification.
+fn interact<W: Worker>(
+    mut walk: InteractiveStepper<W>,
+    has_processes: bool,
+    sources: &Sources,
+    warnings: impl Fn() -> Vec<Diagnostic>,
+    format: MessageFormat,
+) -> Result<Exit, Exit> {
+    let (mut lines, prompt) = (io::stdin().lock().lines(), if io::stdin().is_terminal() { "> " } else { "" });
+    let mut text = describe(&walk, None, has_processes);
+    let mut warned = Vec::new();
+    loop {
+        let mut warnings = warnings();
+        warnings.retain(|warning| !warned.contains(warning));
+        report::show(sources, &warnings, format);
+        warned.extend(warnings);
+        let exit = if warned.iter().any(|d| d.severity == Severity::Error) { Exit::Failure } else { Exit::Success };
+        print(&format!("{text}{prompt}"), format)?;
+        let Some(Ok(line)) = lines.next() else { return Ok(exit) };
+        let before = walk.state();
+        let changes = |walk: &InteractiveStepper<W>| describe(walk, before.as_ref(), has_processes);
+        let choice = line.trim().parse::<usize>().ok().and_then(|n| n.checked_sub(1));
+        text = match line.trim() {
+            "q" => return Ok(exit),
+            "s" => describe(&walk, None, has_processes),
+            "b" if walk.back() => changes(&walk),
+            "b" => "cannot go back from the initial state\n".to_owned(),
+            _ if choice.is_some_and(|choice| walk.take(choice)) => changes(&walk),
+            _ => HELP.to_owned(),
+        };
     }
 }
 
 /// Describes the current state and lists the enabled steps. If `before` is given, shows only the changes since that
 /// state.
-fn describe<W: Worker>(walk: &InteractiveStepper<W>, before: Option<&State>) -> String {
+fn describe<W: Worker>(walk: &InteractiveStepper<W>, before: Option<&State>, has_processes: bool) -> String {
     let (state, choices) = (walk.state(), walk.choices());
     let mut text =
         state.as_ref().map_or_else(|| "choose an initial state:\n".to_owned(), |state| state.since(before).to_string());
     if let Some(failure) = walk.failure() {
         text += &format!("{failure}\n");
+        if has_processes && Refusal::of_failure(failure).is_some() {
+            text += "help: `walk --as-tla` steps through the TLA+ translation, which does not have this limit\n";
+        }
     }
     text += match walk.end() {
         Some(End::Done) => "the behaviour has ended: no step is left\n",
-        Some(End::Deadlock) => "deadlock: no process can take a step\n",
+        Some(End::Deadlock) if has_processes => "deadlock: no process can take a step\n",
+        Some(End::Deadlock) => "deadlock: no action is enabled\n",
         Some(End::Excluded) => "a constraint of the configuration excludes this state\n",
         None => "",
     };
     for (number, choice) in (1..).zip(&choices) {
-        let Some((process, label)) = &choice.step else {
+        let Some(step) = &choice.step else {
             text += &format!("{number:3}\n{}", choice.since(None));
             continue;
         };
-        text += &format!("{number:3}  {process} takes {label}\n");
+        text += &format!("{number:3}  {}\n", report::step(step));
         // If one process and label have several successors, show their changes so that the user can tell them apart.
         if choices.iter().filter(|other| other.step == choice.step).count() > 1 {
             text += &choice.since(state.as_ref()).to_string();

@@ -1,0 +1,35 @@
+//! Reading of plain TLA+ specifications for the commands that check them.
+
+use std::path::Path;
+
+use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
+
+use super::inputs::{self, Inputs};
+use super::{Config, Error};
+
+impl Config {
+    /// Reads the TLC configuration for the module at `path`: the named file, or else the `.cfg` file beside the module.
+    pub(crate) fn configuration_of(&self, path: &Path) -> Result<Option<Source>, Error> {
+        if let Some(named) = &self.configuration {
+            return self.source(named).map(Some);
+        }
+        let beside = path.with_extension("cfg");
+        inputs::read_if_present(&beside).map_err(|error| Error::file(&beside, &error))
+    }
+
+    /// Parses and resolves `source` as a plain specification. With `follow_tlc`, names have TLC's order even if the
+    /// module has an algorithm.
+    pub(crate) fn spec_compilation(
+        &self,
+        source: Source,
+        configuration: Option<Source>,
+        follow_tlc: bool,
+    ) -> SpecCompilation {
+        let mut options = SpecOptions::default();
+        options.configuration = configuration;
+        options.follow_tlc = follow_tlc;
+        options.deny.clone_from(&self.deny);
+        let (path, inputs) = (source.path.clone(), Inputs::default());
+        SpecCompilation::new(source, &|module| self.read_module(module, Path::new(&path).parent(), &inputs), options)
+    }
+}

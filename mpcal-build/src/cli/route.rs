@@ -1,0 +1,197 @@
+//! The choice between the model checker's two engines, for `verify` and `walk`.
+//!
+//! The *archetype engine* runs the critical sections of an MPCal model, and reports steps by process and label. The
+//! *plain engine* evaluates any TLA+ specification. It gets every module without an MPCal block, and the translation of
+//! every model that the archetype engine refuses.
+
+use std::path::Path;
+
+use mpcal_check::Failure;
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
+use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, with_stack, Compilation, Source, SpecCompilation};
+
+use super::{report, Exit, MessageFormat};
+use crate::Config;
+
+/// The engine that the flags of a command ask for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Engine {
+    /// The archetype engine if it accepts the model, and otherwise the plain engine.
+    Automatic,
+    /// The archetype engine, which the named flag needs.
+    Archetypes(&'static str),
+    Plain,
+}
+
+/// A limit of the archetype engine that a model has reached. Unlike an error, it says nothing about the model.
+pub(super) struct Refusal {
+    reason: String,
+    /// `true` if the search had already begun, and may have saved a checkpoint.
+    pub(super) has_searched: bool,
+}
+
+/// The phrases by which the archetype engine's messages name a limit.
+const LIMITS: [&str; 8] = [
+    "is not supported",
+    "are supported",
+    "is too large",
+    "cannot enumerate the infinite set",
+    "` cannot be evaluated: ",
+    "cannot be checked",
+    "a recursive temporal formula",
+    "cannot evaluate a primed expression",
+];
+
+impl Refusal {
+    /// Returns the refusal if `message`, an error of the archetype engine, names one of its limits.
+    pub(super) fn of_error(message: &str) -> Option<Self> {
+        let reason = message.trim_start_matches("error: ").replace("; check it with `mpcal-build tlc`", "");
+        LIMITS.iter().any(|limit| reason.contains(limit)).then_some(Self { reason, has_searched: false })
+    }
+
+    /// Returns the refusal if a search or a walk has failed because of a limit.
+    pub(super) fn of_failure(failure: &Failure) -> Option<Self> {
+        let refusal = match failure {
+            Failure::Invariant(_) | Failure::Property(..) => None,
+            Failure::Step(_) | Failure::Evaluation(..) => Self::of_error(&failure.to_string()),
+        };
+        refusal.map(|refusal| Self { has_searched: true, ..refusal })
+    }
+}
+
+/// Compiles `file`, prints its diagnostics, and calls the engine that can check it, on a large stack.
+///
+/// If `archetypes` returns a refusal, it must not have printed a result. `plain` then receives that refusal.
+pub(super) fn route(
+    file: &Path,
+    config: &Config,
+    engine: Engine,
+    format: MessageFormat,
+    archetypes: impl FnOnce(&Compilation) -> Result<Exit, Refusal> + Send,
+    plain: impl FnOnce(&SpecCompilation, Option<&Refusal>) -> Exit + Send,
+) -> Exit {
+    let run = || {
+        let unreadable = |error| report::file_error(format, &error);
+        let source = config.source(file).map_err(unreadable)?;
+        let configuration = config.configuration_of(file).map_err(unreadable)?;
+        let spec = std::cell::LazyCell::new(|| compile_checkable(&source, configuration.as_ref(), config));
+        let (mut refusal, mut shown) = (None, Vec::new());
+        let is_automatic = engine == Engine::Automatic;
+        if engine != Engine::Plain && (!is_automatic || mentions_mpcal_block(&source) || spec.has_mpcal_block()) {
+            let compilation = config.compilation(file).map_err(unreadable)?;
+            if let Engine::Archetypes(flag) = engine {
+                require_algorithm(&compilation, flag, format)?;
+            }
+            let is_checkable = compilation.checkable_model().is_some() && !compilation.has_errors();
+            shown = compilation.diagnostics();
+            if !is_checkable && is_automatic {
+                refusal = take_refusals(&compilation, &spec, config, &mut shown);
+            }
+            report::show(compilation.sources(), &shown, format);
+            if is_checkable {
+                match archetypes(&compilation) {
+                    Ok(exit) => return Ok(exit),
+                    Err(limit) if is_automatic => refusal = Some(limit),
+                    Err(limit) => return Err(report::model_error(format, file, &limit.reason)),
+                }
+            }
+            let reason = &refusal.as_ref().ok_or(Exit::Failure)?.reason;
+            report::note(format, &format!("checking the model's TLA+ translation instead of its archetypes ({reason})"));
+        }
+        show_new(&spec, &shown, format)?;
+        Ok(plain(&spec, refusal.as_ref()))
+    };
+    with_stack(run).unwrap_or_else(|exit| exit)
+}
+
+/// Removes the errors that only the archetype engine has from `diagnostics`. Returns a refusal if no other error is
+/// left.
+fn take_refusals(
+    compilation: &Compilation,
+    spec: &SpecCompilation,
+    config: &Config,
+    diagnostics: &mut Vec<Diagnostic>,
+) -> Option<Refusal> {
+    let is_error = |d: &&Diagnostic| d.severity == Severity::Error;
+    let in_spec = spec.diagnostics();
+    let is_shared = |d: &Diagnostic| {
+        let text = compilation.sources().slice(d.primary.span);
+        in_spec.iter().filter(is_error).any(|other| spec.sources().slice(other.primary.span) == text)
+    };
+    let is_refusal = |d: &Diagnostic| {
+        let is_requested = d.code == "multiple-writes" || config.deny.iter().any(|code| code == d.code);
+        // The archetype engine does not know the names that the translation defines, such as `Next`.
+        let looks_like_limit = d.code == "unknown-name" || Refusal::of_error(&d.message).is_some();
+        let is_limit = !spec.has_errors() || (looks_like_limit && !is_shared(d));
+        is_error(&d) && is_limit && !is_requested && d.code != "no-block"
+    };
+    let first = diagnostics.iter().find(|d| is_refusal(d))?;
+    let file = compilation.sources().file(first.primary.span);
+    let reason = match first.code {
+        "unknown-name" => format!("it uses `{}`", compilation.sources().slice(first.primary.span)),
+        _ => first.message.clone(),
+    };
+    let reason = format!("{}:{}: {reason}", file.path, file.line(first.primary.span.start));
+    diagnostics.retain(|d| !is_refusal(d));
+    (!diagnostics.iter().any(|d| is_error(&d))).then_some(Refusal { reason, has_searched: false })
+}
+
+/// Fails unless `compilation` has an MPCal block or a PlusCal algorithm, which `flag` needs.
+pub(super) fn require_algorithm(compilation: &Compilation, flag: &str, format: MessageFormat) -> Result<(), Exit> {
+    let model = compilation.sources().model();
+    if mentions_mpcal_block(model) || has_plain_algorithm(model) {
+        return Ok(());
+    }
+    let message = format!("`{flag}` needs an MPCal block or a PlusCal algorithm, but this is a plain specification");
+    Err(report::error(format, Some(Path::new(&model.path)), &message, Some(&format!("remove `{flag}`"))))
+}
+
+/// Prints the diagnostics of `spec` that are not among `shown`, and fails if it has errors.
+pub(super) fn show_new(spec: &SpecCompilation, shown: &[Diagnostic], format: MessageFormat) -> Result<(), Exit> {
+    let mut diagnostics = spec.diagnostics();
+    diagnostics.retain(|d| !shown.iter().any(|old| (old.code, &old.message) == (d.code, &d.message)));
+    report::show(spec.sources(), &diagnostics, format);
+    if spec.has_errors() {
+        return Err(Exit::Failure);
+    }
+    Ok(())
+}
+
+/// Compiles a plain specification. As for an MPCal model, PlusCal's `defaultInitValue` is a model value unless the
+/// configuration mentions it.
+pub(super) fn compile_spec(source: Source, configuration: Option<Source>, config: &Config) -> SpecCompilation {
+    const NAME: &str = "defaultInitValue";
+    let spec = config.spec_compilation(source.clone(), configuration.clone(), false);
+    let lacks_value = spec.has_errors() && spec.diagnostics().iter().any(|d| d.message.contains(NAME));
+    match configuration.filter(|configuration| lacks_value && !configuration.text.contains(NAME)) {
+        Some(old) => config.spec_compilation(source, Some(append(&old, &format!("CONSTANT {NAME} = {NAME}"))), false),
+        None => spec,
+    }
+}
+
+/// Compiles a plain specification for a search. If there is something to check but the configuration names no
+/// behaviour, the behaviour is `Spec`, or else `Init` and `Next`.
+fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &Config) -> SpecCompilation {
+    let empty = Source::new(Path::new(&source.path).with_extension("cfg").display().to_string(), "");
+    let given = configuration.unwrap_or(&empty);
+    let compile = |configuration| compile_spec(source.clone(), Some(configuration), config);
+    let first = compile(given.clone());
+    let lacks_behaviour = first.spec().is_some_and(|spec| {
+        let has_properties = !spec.invariants.is_empty() || !spec.properties.is_empty();
+        let is_wanted = configuration.is_none() || has_properties || first.has_mpcal_block();
+        spec.behaviour.is_none() && !spec.variables.is_empty() && is_wanted
+    });
+    if !lacks_behaviour {
+        return first;
+    }
+    let by_spec = compile(append(given, "SPECIFICATION Spec"));
+    if !by_spec.has_errors() {
+        return by_spec;
+    }
+    Some(compile(append(given, "INIT Init NEXT Next"))).filter(|by_next| !by_next.has_errors()).unwrap_or(by_spec)
+}
+
+/// Returns a configuration with one more entry at its end.
+fn append(configuration: &Source, entry: &str) -> Source {
+    Source::new(configuration.path.clone(), format!("{}\n{entry} \\* added by default\n", configuration.text.trim_end()))
+}

@@ -1,0 +1,137 @@
+//! [`Findings`], the result of `verify` with either engine, as text and as JSON.
+
+use std::time::Duration;
+
+use mpcal_check::liveness::Property;
+use mpcal_check::{Report, Verdict};
+use mpcal_compiler::diagnostic::{count_of, Diagnostic};
+use mpcal_compiler::Sources;
+use serde_json::json;
+
+use crate::cli::report;
+
+/// The report of a search, with the properties that it has and has not decided.
+pub(super) struct Findings {
+    pub(super) report: Report,
+    /// The names of the invariants and properties that were evaluated.
+    pub(super) checked: Vec<String>,
+    /// The properties and assumptions that were not evaluated.
+    pub(super) not_checked: Vec<String>,
+    /// The remark that tells the user if the run had no invariant or property to check.
+    pub(super) remark: Option<&'static str>,
+    pub(super) warnings: Vec<Diagnostic>,
+    /// The state graph for `--graph`, or the reason why there is none.
+    pub(super) dot: Option<Result<String, String>>,
+}
+
+impl Findings {
+    /// Creates the findings of a search. `names` has all invariants and properties, including those in `liveness`.
+    pub(super) fn new(report: Report, names: &[&str], liveness: &[Property]) -> Self {
+        // Liveness can only be decided on the complete state graph.
+        let is_undecided = |name: &String| report.incomplete && liveness.iter().any(|p| *p.name == **name);
+        let (not_checked, checked) = names.iter().map(|name| (*name).to_owned()).partition(is_undecided);
+        let remark = names.is_empty().then_some("the configuration lists no invariant and no property");
+        Self { report, checked, not_checked, remark, warnings: Vec::new(), dot: None }
+    }
+
+    /// Creates the findings of a run that stopped before its search could report. `counts` has the numbers of generated
+    /// and of distinct states, and the depth.
+    pub(super) fn stopped(reason: String, [generated, distinct, depth]: [u64; 3], elapsed: Duration) -> Self {
+        let report = Report {
+            verdict: Verdict::Holds,
+            generated,
+            distinct,
+            depth,
+            incomplete: true,
+            is_by_walks: false,
+            taken: Vec::new(),
+            standstill: vec![reason],
+            unkept: None,
+            elapsed,
+        };
+        Self { remark: None, ..Self::new(report, &[], &[]) }
+    }
+
+    /// Returns the human-readable report.
+    pub(super) fn text(&self) -> String {
+        format!("{}\n{}{}", self.report, self.outcome(), caveat(&self.warnings))
+    }
+
+    /// Returns the report as the JSON object of `--message-format json`.
+    pub(super) fn json(&self, sources: &Sources) -> serde_json::Value {
+        let mut json = as_json(&self.report, &self.not_checked);
+        json["warnings"] = self.warnings.iter().map(|d| report::as_json(sources, d)).collect();
+        json
+    }
+
+    /// Returns the line that is printed after the search statistics.
+    ///
+    /// If no violation was found, the line lists which properties were checked and which were not. After a deadlock, it
+    /// explains how to allow deadlocks. After any other violation, the result is empty.
+    fn outcome(&self) -> String {
+        match &self.report.verdict {
+            Verdict::Holds => {}
+            Verdict::Violated(None, _) => {
+                return "help: if processes may block forever, as idle servers do, add `CHECK_DEADLOCK FALSE` to the configuration\n"
+                    .to_owned();
+            }
+            Verdict::Violated(..) | Verdict::Unmet(..) => return String::new(),
+        }
+        let (so_far, how) = if self.report.is_exhaustive() { ("", "checked") } else { (" so far", "partly checked") };
+        let mut text = format!("no error was found{so_far}");
+        if let Some(remark) = self.remark {
+            text += &format!("; {remark}");
+        }
+        for (what, names) in [(how, &self.checked), ("not checked", &self.not_checked)] {
+            if !names.is_empty() {
+                text += &format!("; {what}: {}", names.join(", "));
+            }
+        }
+        text + "\n"
+    }
+}
+
+/// Returns a note to print after the verdict if there were warnings. The warnings themselves go to standard error, so a
+/// user who reads only standard output would otherwise miss them.
+fn caveat(warnings: &[Diagnostic]) -> String {
+    match warnings.len() {
+        0 => String::new(),
+        count => format!("TLC or the running system may behave differently: see the {}\n", count_of(count, "warning")),
+    }
+}
+
+/// Returns the verdict and the statistics as a JSON object.
+fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
+    let states = |states: &[mpcal_check::State]| {
+        let state = |state: &mpcal_check::State| {
+            let step = state.step.as_ref().map(|(process, label)| json!({ "process": process, "label": label }));
+            let components: Vec<_> = state.components.iter().map(ToString::to_string).collect();
+            json!({ "step": step, "state": components })
+        };
+        states.iter().map(state).collect::<Vec<_>>()
+    };
+    let (verdict, behaviour, back_to) = match &report.verdict {
+        Verdict::Holds => (None, Vec::new(), None),
+        Verdict::Violated(None, behaviour) => (Some("deadlock".to_owned()), states(behaviour), None),
+        Verdict::Violated(Some(failure), behaviour) => (Some(failure.to_string()), states(behaviour), None),
+        Verdict::Unmet(name, behaviour, back_to) => {
+            (Some(format!("property {name} is violated")), states(behaviour), *back_to)
+        }
+    };
+    json!({
+        "error": verdict,
+        "behaviour": behaviour,
+        "standstill": if report.stop_reason().is_some() { &[] } else { &report.standstill[..] },
+        "stopped": report.stop_reason(),
+        "back_to": back_to,
+        "generated": report.generated,
+        "distinct": report.distinct,
+        "depth": report.depth,
+        "complete": report.is_exhaustive(),
+        "not_checked": not_checked,
+        "seconds": report.elapsed.as_secs_f64(),
+        "taken": report.taken,
+        "never_taken": report.never_taken().collect::<Vec<_>>(),
+        "collision_probability": report.collision_probability(),
+    })
+}

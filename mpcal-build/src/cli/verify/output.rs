@@ -1,0 +1,106 @@
+//! The output of `verify`: the report on standard output, the requested files and the exit status.
+
+use std::path::Path;
+
+use mpcal_check::{Report, SearchOptions, Verdict};
+use mpcal_compiler::diagnostic::Severity;
+use mpcal_compiler::Sources;
+
+use super::findings::Findings;
+use super::Verify;
+use crate::cli::files::print;
+use crate::cli::{graph, itf, limits, replay, report, Exit, MessageFormat};
+
+/// Prints the report, writes the files that `flags` ask for, and returns the exit status. `engine_flag` is the flag,
+/// with a leading space, that a run must add to resume from this run's checkpoint.
+pub(super) fn deliver(
+    flags: &Verify,
+    findings: &Findings,
+    sources: &Sources,
+    search: &SearchOptions,
+    engine_flag: &str,
+    format: MessageFormat,
+) -> Exit {
+    let found = &findings.report;
+    report::show(sources, &findings.warnings, format);
+    let advice = resume_advice(found, search, engine_flag).unwrap_or_default();
+    if format == MessageFormat::Json && flags.checkpoint.is_none() && !advice.is_empty() {
+        report::note(format, advice.trim_end());
+    }
+    let printed = print_report(findings, sources, &(coverage(flags, found) + &advice), format);
+    // The files are written after the report is printed, so that a write error does not hide the verdict.
+    if let Err(exit) = printed.and_then(|()| write_files(flags, findings, sources, format)) {
+        return exit;
+    }
+    if let Some(error) = &found.unkept {
+        return report::error(format, Some(&flags.file), &format!("cannot save the checkpoint: {error}"), None);
+    }
+    let is_out_of_time = flags.max_time.is_some_and(|limit| limits::time_left(limit).is_zero());
+    match found.verdict {
+        Verdict::Holds if findings.warnings.iter().any(|d| d.severity == Severity::Error) => Exit::Failure,
+        Verdict::Holds if found.incomplete && limits::is_interrupted() => Exit::Interrupted,
+        // The user did not ask for this stop, so a script must not take it for a success.
+        Verdict::Holds if found.stop_reason().is_some() && !is_out_of_time => Exit::Usage,
+        Verdict::Holds => Exit::Success,
+        Verdict::Violated(..) | Verdict::Unmet(..) => Exit::Failure,
+    }
+}
+
+/// Prints the report to standard output. The lines in `summary` end the human-readable report.
+pub(super) fn print_report(
+    findings: &Findings,
+    sources: &Sources,
+    summary: &str,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    match format {
+        MessageFormat::Human => print(&(findings.text() + summary), format),
+        MessageFormat::Json => print(&format!("{}\n", findings.json(sources)), format),
+    }
+}
+
+fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {
+    let fail = |file: &Path, cause: String| report::error(format, Some(file), &cause, None);
+    let write = |file: &Path, text: String| std::fs::write(file, text).map_err(|error| fail(file, error.to_string()));
+    if let Some(file) = &flags.itf {
+        let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
+        trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
+    }
+    if let Some(file) = &flags.test {
+        let test = replay::test(Path::new(&sources.model().path), &findings.report);
+        test.map_err(|cause| fail(file, cause))?.map_or(Ok(()), |test| write(file, test))?;
+    }
+    if let (Some(file), Some(dot)) = (&flags.graph, findings.dot.clone()) {
+        dot.and_then(|dot| graph::write(file, &dot)).map_err(|cause| fail(file, cause))?;
+    }
+    Ok(())
+}
+
+/// Returns the lines of the coverage report, if it was requested.
+fn coverage(flags: &Verify, report: &Report) -> String {
+    if !flags.coverage && !flags.branches {
+        return String::new();
+    }
+    let mut text = String::new();
+    for (archetype, label, count) in &report.taken {
+        let separator = if archetype.is_empty() { "" } else { " " };
+        text += &format!("{count:>12} {archetype}{separator}{label}\n");
+    }
+    let missed = report.collision_probability();
+    text + &format!("probability that a fingerprint collision hid a state: below {missed:.0e}\n")
+}
+
+/// Returns the line that tells the user how to resume, if the search has stopped and saved a checkpoint.
+fn resume_advice(report: &Report, search: &SearchOptions, engine_flag: &str) -> Option<String> {
+    let (file, flags) = match &search.keep {
+        Some(keep) => (keep.file.clone(), String::new()),
+        None => {
+            let file = search.spill.as_ref()?.emergency_checkpoint();
+            let flags = format!("--checkpoint {} ", file.display());
+            (file, flags)
+        }
+    };
+    let is_saved = report.incomplete && report.unkept.is_none() && file.exists();
+    let file = file.display();
+    is_saved.then(|| format!("saved a checkpoint to {file}; add `{flags}--resume{engine_flag}` to continue from it\n"))
+}

@@ -1,0 +1,47 @@
+//! The progress messages of `verify`, on standard error.
+
+use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use mpcal_check::{Phase, Progress};
+use serde_json::json;
+
+use crate::cli::MessageFormat;
+
+/// Reports the search's progress on standard error.
+///
+/// JSON output gets one object per call. Human-readable output is a line that is updated in place on a terminal, and
+/// one line per minute otherwise.
+pub(super) fn show(progress: Progress, format: MessageFormat) {
+    static MINUTES: AtomicU64 = AtomicU64::new(0);
+    let Progress { phase, generated, distinct, depth, left, elapsed } = progress;
+    if format == MessageFormat::Json {
+        let (phase, seconds) = (format!("{phase:?}").to_lowercase(), elapsed.as_secs_f64());
+        let progress = json!({
+            "phase": phase, "generated": generated, "distinct": distinct, "depth": depth, "left": left, "seconds": seconds,
+        });
+        let _ = writeln!(io::stderr(), "{}", json!({ "progress": progress }));
+        return;
+    }
+    let (is_terminal, minutes) = (io::stderr().is_terminal(), elapsed.as_secs() / 60);
+    let (before, after) = if is_terminal { ("\r\x1b[K", "") } else { ("", "\n") };
+    if is_terminal || MINUTES.swap(minutes, Ordering::Relaxed) < minutes {
+        let rate = distinct as f64 / elapsed.as_secs_f64().max(0.001);
+        let line = match phase {
+            Phase::States => {
+                format!("{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}")
+            }
+            Phase::Walks => format!("{generated} states visited by random walks; {left} walks left"),
+            Phase::Behaviours => format!("{distinct} distinct states; checking liveness, {left} states left"),
+        };
+        // A closed standard error must not stop the search.
+        let _ = write!(io::stderr(), "{before}{line}{after}");
+    }
+}
+
+/// Erases the progress line, if standard error is a terminal.
+pub(super) fn end() {
+    if io::stderr().is_terminal() {
+        let _ = write!(io::stderr(), "\r\x1b[K");
+    }
+}

@@ -1,0 +1,196 @@
+//! One run of `verify`: sets up an engine, searches, and hands the [`Findings`] to the output.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use mpcal_check::{Error, Failure, Interpreted, Progress, SetupError, Specification, SpecificationOptions, Verdict};
+use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
+use mpcal_eval::spec::NamedTerm;
+
+use super::findings::Findings;
+use super::{output, progress, Verify};
+use crate::cli::compiled::Linked;
+use crate::cli::host::ProcessHost;
+use crate::cli::route::Refusal;
+use crate::cli::{graph, limits, report, Exit, MessageFormat};
+use crate::Config;
+
+/// The time after `--max-time` at which the process exits even if the search has not returned.
+const OVERTIME: Duration = Duration::from_millis(900);
+
+/// A run of `verify`, which may try both engines.
+pub(super) struct Run<'r> {
+    flags: &'r Verify,
+    config: &'r Config,
+    format: MessageFormat,
+    /// The latest numbers of generated and distinct states and the depth, or `None` once the result is known.
+    counts: Arc<Mutex<Option<[u64; 3]>>>,
+}
+
+impl<'r> Run<'r> {
+    /// Starts a run. With `--max-time`, this starts a thread that ends the process if the search overruns, as it can
+    /// in a single long evaluation.
+    pub(super) fn start(flags: &'r Verify, config: &'r Config, format: MessageFormat) -> Self {
+        let counts = Arc::new(Mutex::new(Some([0; 3])));
+        // Files that the search writes must be completed, however long that takes.
+        let writes_files = flags.checkpoint.is_some() || flags.dump.is_some();
+        if let Some(limit) = flags.max_time.filter(|_| !writes_files) {
+            let counts = counts.clone();
+            std::thread::spawn(move || {
+                std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
+                // The lock is held until the process exits, so that only one report is printed.
+                let counts = lock(&counts);
+                let Some(counts) = *counts else { return };
+                progress::end();
+                let reason = "the time limit was reached; the counts are those of the last progress report";
+                let findings = Findings::stopped(reason.to_owned(), counts, limits::elapsed());
+                let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", format);
+                std::process::exit(printed.err().unwrap_or(Exit::Success) as i32);
+            });
+        }
+        Self { flags, config, format, counts }
+    }
+
+    /// Checks an MPCal model with the archetype engine. The steps are executed by `linked` if it is given.
+    pub(super) fn archetypes(&self, compilation: &Compilation, linked: Option<&Linked>) -> Result<Exit, Refusal> {
+        let flags = self.flags;
+        let fail = |message: String| Refusal::of_error(&message).map_or_else(|| Ok(self.model_error(&message)), Err);
+        let code = linked.map(|linked| (linked.code)().map(|code| code.with_text(linked.rust))).transpose();
+        let code = code.map_err(|error| error.to_string());
+        let system = match code.and_then(|code| Interpreted::with_warnings(compilation, code)) {
+            // `--test` and `--itf` need the real states, so they disable the configuration's `ALIAS`.
+            Ok(system) => system.alias(flags.test.is_none() && flags.itf.is_none()).count_branches(flags.branches),
+            Err(message) => return fail(message),
+        };
+        let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
+        let found = system.check(&search, &|progress| self.on_progress(progress));
+        progress::end();
+        let found = match found {
+            Ok(found) => found,
+            Err(Error::Evaluation(error)) => return fail(error.to_string()),
+            Err(error) => return Ok(self.search_error(&error)),
+        };
+        if let Verdict::Violated(Some(failure), _) = &found.verdict {
+            Refusal::of_failure(failure).map_or(Ok(()), Err)?;
+        }
+        self.finish();
+        let mut findings = Findings::new(found, &system.property_names(), system.properties());
+        let skipped = system.skipped_assumptions().iter();
+        findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
+        findings.warnings = report::apply_deny(self.config, system.warnings());
+        findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+        // The process is about to exit, and freeing millions of values would delay that.
+        std::mem::forget(system);
+        Ok(output::deliver(flags, &findings, compilation.sources(), &search, "", self.format))
+    }
+
+    /// Checks a specification with the plain engine. `refusal` is the reason why the archetype engine gave up, if it
+    /// was tried.
+    pub(super) fn plain(&self, compilation: &SpecCompilation, refusal: Option<&Refusal>) -> Exit {
+        let flags = self.flags;
+        let mut search = flags.search_options(compilation.check_deadlock());
+        let has_searched = refusal.is_some_and(|refusal| refusal.has_searched);
+        // Any checkpoint is the archetype engine's, and this search replaces it.
+        search.keep.iter_mut().for_each(|keep| keep.resume &= !has_searched);
+        let engine_flag = if has_searched { " --as-tla" } else { "" };
+        let deliver = |findings: &Findings, search: &_| {
+            self.finish();
+            output::deliver(flags, findings, compilation.sources(), search, engine_flag, self.format)
+        };
+        let mut options = SpecificationOptions::default();
+        options.seed = flags.seed;
+        options.limits = search.limits;
+        options.memory = limits::value_budget();
+        options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands)));
+        options.alias = flags.itf.is_none();
+        options.is_simulation = flags.simulate;
+        let system = match Specification::new(compilation, options) {
+            Ok(system) => system,
+            Err(SetupError::Stopped(reason)) => {
+                search.keep = None;
+                return deliver(&Findings::stopped(reason, [0; 3], limits::elapsed()), &search);
+            }
+            Err(SetupError::FalseAssumption(span, _)) => {
+                self.finish();
+                let error = Diagnostic::error("false-assumption", span, "this assumption is false");
+                report::show(compilation.sources(), &[error], self.format);
+                return Exit::Failure;
+            }
+            Err(error) => return self.model_error(&error.to_string()),
+        };
+        search.limits.time = flags.max_time.map(limits::time_left);
+        let found = system.check(&search, &|progress| self.on_progress(progress));
+        progress::end();
+        let mut findings = match found {
+            Ok(found) => Findings::new(found, &system.property_names(), system.properties()),
+            Err(error) => return self.search_error(&error),
+        };
+        check_postconditions(&system, compilation, &mut findings);
+        self.finish();
+        if system.has_behaviour() {
+            findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+        } else {
+            findings.remark = Some("there is no behaviour to explore, so only the assumptions were checked");
+            findings.dot = Some(Err("there is no behaviour, so there is no state graph".to_owned()));
+        }
+        findings.warnings = report::apply_deny(self.config, system.warnings());
+        // The process is about to exit, and freeing millions of values would delay that.
+        std::mem::forget(system);
+        deliver(&findings, &search)
+    }
+
+    fn on_progress(&self, progress: Progress) {
+        *lock(&self.counts) = Some([progress.generated, progress.distinct, progress.depth]);
+        progress::show(progress, self.format);
+    }
+
+    /// Records that the result is known, after which `--max-time` no longer ends the process.
+    fn finish(&self) {
+        *lock(&self.counts) = None;
+    }
+
+    fn model_error(&self, message: &str) -> Exit {
+        self.finish();
+        report::model_error(self.format, &self.flags.file, message)
+    }
+
+    fn search_error(&self, error: &Error) -> Exit {
+        let exit = self.model_error(&error.to_string());
+        match error {
+            Error::Evaluation(_) => exit,
+            Error::Spill { .. } | Error::Dump { .. } | Error::Lost | Error::Resume { .. } => Exit::Usage,
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Checks the entries of `POSTCONDITION` and `_POSSIBLE` if the search ran to its end without a violation, and records
+/// the result in `findings`.
+fn check_postconditions(system: &Specification, compilation: &SpecCompilation, findings: &mut Findings) {
+    let (Some(spec), Verdict::Holds) = (compilation.spec(), &findings.report.verdict) else { return };
+    let names = |terms: &[NamedTerm]| terms.iter().map(|term| term.name.to_string()).collect::<Vec<_>>();
+    let possibilities = names(&spec.possibilities);
+    let all = [names(&spec.postconditions), possibilities.clone()].concat();
+    if all.is_empty() {
+        return;
+    }
+    findings.remark = None;
+    findings.checked.retain(|name| !all.contains(name));
+    if findings.report.incomplete && (!findings.report.is_by_walks || findings.report.stop_reason().is_some()) {
+        findings.not_checked.extend(all);
+        return;
+    }
+    let failure = match system.check_postconditions(&findings.report) {
+        Ok(()) => return findings.checked.extend(all),
+        Err(Failure::Invariant(name)) if possibilities.iter().any(|possible| **possible == *name) => {
+            Failure::Step(format!("{name} is listed under _POSSIBLE, but no state or step satisfies it").into())
+        }
+        Err(Failure::Invariant(name)) => Failure::Step(format!("postcondition {name} is violated").into()),
+        Err(failure) => failure,
+    };
+    findings.report.verdict = Verdict::Violated(Some(failure), Vec::new());
+}
