@@ -7,6 +7,7 @@
 //! | 2 | invalid usage, a file cannot be read or written, or memory ran out |
 //! | 130 | interrupted by Ctrl-C |
 
+mod as_tlc;
 mod check;
 mod compiled;
 mod convert;
@@ -56,6 +57,7 @@ Examples:
   mpcal-build check lock.tla             report errors and warnings
   mpcal-build verify lock.tla            model-check the properties in lock.cfg
   mpcal-build tlc lock.tla               model-check with TLC instead
+  mpcal-build as-tlc -workers 4 Spec     model-check with TLC's flags and output
   mpcal-build pluscal lock.tla           translate to PlusCal, in place
   mpcal-build tla lock.tla               translate to TLA+, in place
   mpcal-build fmt lock.tla               format the MPCal block
@@ -122,6 +124,7 @@ enum Command {
     Explain(explain::Explain),
     ExplainTrace(explain_trace::ExplainTrace),
     Tlc(tlc::Tlc),
+    AsTlc(as_tlc::AsTlc),
     Init(init::Init),
     #[cfg(feature = "lsp")]
     Lsp(lsp::Lsp),
@@ -157,6 +160,9 @@ pub fn main_with(linked: &Linked) -> ExitCode {
 
 fn run(linked: Option<&Linked>) -> ExitCode {
     limits::start_clock();
+    if let Some(command) = as_tlc::AsTlc::by_program_name() {
+        return command.run(&Config::new());
+    }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return ExitCode::from(report_usage_error(&error) as u8),
@@ -192,6 +198,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Explain(c) => c.run(cli.message_format),
         Command::ExplainTrace(c) => c.run(&config, cli.message_format),
         Command::Tlc(c) => c.run(&config, cli.message_format),
+        Command::AsTlc(c) => return c.run(&config),
         Command::Init(c) => c.run(cli.message_format),
         #[cfg(feature = "lsp")]
         Command::Lsp(c) => c.run(&config, cli.message_format),

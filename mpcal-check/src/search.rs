@@ -106,6 +106,15 @@ pub struct Spill {
     pub directory: PathBuf,
 }
 
+impl Spill {
+    /// Returns the file to which breadth-first search saves a checkpoint if memory runs out and
+    /// [`SearchOptions::keep`] is `None`. Its name has the id of this process.
+    #[must_use]
+    pub fn emergency_checkpoint(&self) -> PathBuf {
+        self.directory.join(format!("mpcal-{}.states", std::process::id()))
+    }
+}
+
 /// The options of a search.
 ///
 /// # Examples
@@ -150,6 +159,15 @@ impl SearchOptions {
         deadline.memory = self.spill.is_some().then(MemoryWatch::new);
         deadline
     }
+
+    /// Returns the file for a checkpoint: the requested one, or else the emergency file once memory has run out.
+    fn checkpoint_file(&self, deadline: &Deadline) -> Option<PathBuf> {
+        match (&self.keep, &self.spill) {
+            (Some(keep), _) => Some(keep.file.clone()),
+            (None, Some(spill)) if deadline.is_out_of_memory() => Some(spill.emergency_checkpoint()),
+            (None, _) => None,
+        }
+    }
 }
 
 /// The order in which a search explores states.
@@ -167,7 +185,8 @@ pub enum Strategy {
 /// checks the liveness `properties`. From 100,000 states on, breadth-first search also checks them each time the number
 /// of states has quadrupled, and stops at a violation.
 ///
-/// Calls `on_progress` about once a second. The [crate documentation](crate) has an example.
+/// Calls `on_progress` about once a second. If [`System::checks_states_on_discovery`] is `true`, breadth-first search
+/// also calls it when it has listed the initial states, with a depth of 0, and when it ends. The [crate documentation](crate) has an example.
 ///
 /// # Errors
 ///

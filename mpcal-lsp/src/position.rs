@@ -1,7 +1,7 @@
 //! Conversions between the compiler's byte offsets and LSP positions, which count lines and UTF-16 code units.
 
 use gen_lsp_types::{Location, Position, Range};
-use mpcal_compiler::{Source, Span};
+use mpcal_compiler::{Source, Sources, Span};
 
 use crate::snapshot::Snapshot;
 
@@ -17,8 +17,13 @@ pub(crate) fn range(source: &Source, span: Span) -> Range {
 /// Converts a span in any file of the snapshot's compilation to an LSP location. Returns `None` if the span is in a
 /// module that is built into the compiler, which the editor cannot open.
 pub(crate) fn location(snapshot: &Snapshot, span: Span) -> Option<Location> {
-    let file = snapshot.compilation().sources().file(span);
-    Some(Location { uri: snapshot.uri_of(span)?, range: range(file, span) })
+    location_in(snapshot, snapshot.compilation().sources(), span)
+}
+
+/// Converts a span in `sources`, the files of either compilation of the snapshot, like [`location`].
+pub(crate) fn location_in(snapshot: &Snapshot, sources: &Sources, span: Span) -> Option<Location> {
+    let file = sources.file(span);
+    Some(Location { uri: snapshot.uri_of(file)?, range: range(file, span) })
 }
 
 /// Converts an LSP position to a byte offset in `source`.

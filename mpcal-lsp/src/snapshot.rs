@@ -12,7 +12,8 @@ use std::sync::{Arc, OnceLock};
 
 use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::{Compilation, DecodeError, Options, Source, Span, MAX_BYTES};
+use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span};
+use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
 
 use crate::settings::Settings;
 use crate::uri;
@@ -34,6 +35,7 @@ pub(crate) struct Snapshot {
     buffers: Arc<Buffers>,
     settings: Arc<Settings>,
     compilation: OnceLock<Compilation>,
+    specification: OnceLock<SpecCompilation>,
     outdated: AtomicBool,
 }
 
@@ -43,7 +45,7 @@ impl Snapshot {
         let path = uri::to_path(&uri).unwrap_or_else(|| PathBuf::from(&uri.0));
         let source = Source::new(path.display().to_string(), text);
         let (compilation, outdated) = (OnceLock::new(), AtomicBool::new(false));
-        Self { uri, version, source, path, buffers, settings, compilation, outdated }
+        Self { uri, version, source, path, buffers, settings, compilation, specification: OnceLock::new(), outdated }
     }
 
     /// Returns a new snapshot of the same document text, which takes the texts of the other open documents from
@@ -61,6 +63,18 @@ impl Snapshot {
             let options = Options { configuration, rules: *rules, deny: deny.clone(), ..Options::default() };
             Compilation::with_reader(self.source.clone(), &|name| self.read_module(name), options)
         })
+    }
+
+    /// Returns the document as a plain TLA+ specification, or `None` if it has an MPCal block. The first call blocks
+    /// while the files are read.
+    pub(crate) fn specification(&self) -> Option<&SpecCompilation> {
+        let compile = || {
+            let mut options = SpecOptions::default();
+            options.configuration = self.read_configuration().ok().flatten();
+            options.deny.clone_from(&self.settings.deny);
+            SpecCompilation::new(self.source.clone(), &|name| self.read_module(name), options)
+        };
+        self.is_specification().then(|| self.specification.get_or_init(compile))
     }
 
     /// Returns the path of the model's TLC configuration. The file may not exist.
@@ -85,17 +99,32 @@ impl Snapshot {
 
     /// Returns `true` if a change to the file at `path` may affect this snapshot's compilation.
     pub(crate) fn depends_on(&self, path: &Path) -> bool {
-        let Some(compilation) = self.compilation.get() else { return true };
+        let (sources, diagnostics) = match (self.specification.get(), self.compilation.get()) {
+            (Some(specification), _) => (specification.sources(), specification.diagnostics()),
+            (None, Some(compilation)) if !self.is_specification() => (compilation.sources(), compilation.diagnostics()),
+            (None, _) => return true,
+        };
         let name = path.file_name();
         // If a module is missing, the changed file may be that module, newly created.
         self.configuration_path() == path
-            || compilation.sources().modules().any(|m| Path::new(m).file_name() == name)
-            || compilation.diagnostics().iter().any(|d| d.code == "module-not-found")
+            || sources.modules().any(|m| Path::new(m).file_name() == name)
+            || diagnostics.iter().any(|d| d.code == "module-not-found")
     }
 
-    /// Returns `true` if the document contains an MPCal block. Other TLA+ files are left to other tools.
+    /// Returns `true` if the document contains an MPCal block or a PlusCal algorithm.
     pub(crate) fn is_model(&self) -> bool {
-        self.source.text.contains("--mpcal")
+        mentions_mpcal_block(&self.source) || has_plain_algorithm(&self.source)
+    }
+
+    /// Returns `true` if the document is a TLA+ module without an MPCal block.
+    pub(crate) fn is_specification(&self) -> bool {
+        self.module_keyword().is_some() && !mentions_mpcal_block(&self.source)
+    }
+
+    /// Returns the byte offset of the keyword `MODULE` in the module's header, or `None` if there is no header.
+    pub(crate) fn module_keyword(&self) -> Option<usize> {
+        let text = &self.source.text;
+        text.match_indices("MODULE").map(|(at, _)| at).find(|at| text[..*at].trim_end().ends_with("----"))
     }
 
     /// Returns `true` if the crate that contains the model has a binary target.
@@ -113,15 +142,28 @@ impl Snapshot {
         self.outdated.load(Ordering::Relaxed)
     }
 
-    /// Returns the URI of the file that a span points into, or `None` for a module that is built into the compiler.
-    pub(crate) fn uri_of(&self, span: Span) -> Option<Uri> {
-        let file = self.compilation().sources().file(span);
+    /// Returns the URI of a file that was compiled, or `None` for a module that is built into the compiler.
+    pub(crate) fn uri_of(&self, file: &Source) -> Option<Uri> {
         let path = Path::new(&file.path);
         if path == self.path {
             return Some(self.uri.clone());
         }
         let open = self.buffers.get(path).map(|(uri, _)| uri.clone());
         open.or_else(|| path.is_absolute().then(|| uri::from_path(path)))
+    }
+
+    /// Returns `true` if `span` has the same position in the editor as in `sources`. It does not if a TLA+ translation
+    /// was inserted before it for the compilation.
+    pub(crate) fn keeps_position(&self, sources: &Sources, span: Span) -> bool {
+        let file = sources.file(span);
+        if !mentions_mpcal_block(file) && !has_plain_algorithm(file) {
+            return true;
+        }
+        let before = &file.text[..file.range(span).end];
+        if file.path == self.source.path {
+            return self.source.text.starts_with(before);
+        }
+        read(&self.buffers, Path::new(&file.path)).ok().flatten().is_some_and(|own| own.text.starts_with(before))
     }
 
     /// Loads the module `name` from the document's directory or, failing that, from the include directories.

@@ -74,6 +74,7 @@ pub(super) fn route(
         let unreadable = |error| report::file_error(format, &error);
         let source = config.source(file).map_err(unreadable)?;
         let configuration = config.configuration_of(file).map_err(unreadable)?;
+        let configuration = configuration.or_else(|| bundled_configuration(&source));
         let spec = std::cell::LazyCell::new(|| compile_checkable(&source, configuration.as_ref(), config));
         let (mut refusal, mut shown) = (None, Vec::new());
         let is_automatic = engine == Engine::Automatic;
@@ -194,4 +195,10 @@ fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &C
 /// Returns a configuration with one more entry at its end.
 fn append(configuration: &Source, entry: &str) -> Source {
     Source::new(configuration.path.clone(), format!("{}\n{entry} \\* added by default\n", configuration.text.trim_end()))
+}
+
+/// Returns `source` if it holds its own configuration, after a line `---- CONFIG Name ----`.
+pub(super) fn bundled_configuration(source: &Source) -> Option<Source> {
+    let is_header = |line: &str| line.starts_with("----") && line.trim_start_matches(['-', ' ']).starts_with("CONFIG ");
+    source.text.lines().any(is_header).then(|| source.clone())
 }

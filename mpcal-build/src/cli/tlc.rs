@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use mpcal_compiler::counterexample::starts_error;
 use mpcal_compiler::diagnostic::Severity;
-use mpcal_compiler::{without_deadlock, Compilation, Source};
+use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Source, Sources};
 
 use super::files::{apply_update, directory, print, FileUpdate, UpdateMode};
 use super::{explain_trace, report, Exit, MessageFormat};
@@ -18,8 +18,8 @@ use crate::Config;
 
 /// Model-check with TLC, and map its counterexample back to the MPCal source.
 ///
-/// First updates the TLA+ translation in the file, as `mpcal-build tla` does. Requires Java 11 or later and
-/// `tla2tools.jar`.
+/// First updates the TLA+ translation in the file, as `mpcal-build tla` does. A plain TLA+ specification goes to TLC
+/// as it is, and TLC's output is printed unchanged. Requires Java 11 or later and `tla2tools.jar`.
 ///
 /// Exits with 1 if TLC finds an error.
 #[derive(clap::Args)]
@@ -34,7 +34,7 @@ Examples:
   # Translate through PlusCal and pcal.trans
   mpcal-build tlc --pluscal lock.tla")]
 pub(super) struct Tlc {
-    /// The model, or a module that extends or instantiates it.
+    /// The TLA+ module to check: a specification, a model, or a module that extends or instantiates one.
     file: PathBuf,
     /// The path of `tla2tools.jar`. Defaults to the environment variable `TLA2TOOLS_JAR`.
     #[arg(long, value_name = "JAR")]
@@ -64,20 +64,32 @@ impl Tlc {
             config.configuration = Some(named).filter(|path| path.is_file()).or(config.configuration);
         }
         let config = &config;
-        let root = config.compilation(&self.file).map_err(|error| report::file_error(format, &error))?;
+        let unreadable = |error| report::file_error(format, &error);
+        let root = config.compilation(&self.file).map_err(unreadable)?;
         let configuration = config.configuration.clone().unwrap_or_else(|| self.file.with_extension("cfg"));
         check_configuration_syntax(&root, &configuration, format)?;
-        self.translate(&root, config, &tools, format)?;
+        let model = root.sources().model();
+        let is_own_algorithm = has_plain_algorithm(model) && Path::new(&model.path) == self.file;
+        // An algorithm in another module keeps the translation that it has.
+        let is_model = mentions_mpcal_block(model) || is_own_algorithm || lacks_translation(model);
+        if is_model {
+            self.translate(&root, config, &tools, format)?;
+        }
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
             arguments.extend(self.configuration_arguments(config.configuration.as_deref(), &tools)?);
         }
-        let tools = tools.with_built_in_modules(&root)?;
-        let output = tools.check(directory(&self.file), name, &arguments)?;
-        if output.has_error {
+        let tools = if is_model {
+            tools.with_built_in_modules(root.sources())?
+        } else {
+            let source = config.source(&self.file).map_err(unreadable)?;
+            tools.with_built_in_modules(config.spec_compilation(source, None, true).sources())?
+        };
+        let output = tools.check(directory(&self.file), name, &arguments, !is_model)?;
+        if output.has_error && is_model {
             return explain_trace::explain(Path::new(&root.sources().model().path), &output.text, config, format);
         }
-        Ok(if output.success { Exit::Success } else { Exit::Failure })
+        Ok(if output.success && !output.has_error { Exit::Success } else { Exit::Failure })
     }
 
     /// Updates the model's TLA+ translation before TLC runs. `root` is the module that TLC will check.
@@ -152,6 +164,11 @@ impl Tlc {
     }
 }
 
+/// Returns `true` if `module` has a PlusCal algorithm but no TLA+ translation of it.
+fn lacks_translation(module: &Source) -> bool {
+    has_plain_algorithm(module) && !module.text.contains("BEGIN TRANSLATION")
+}
+
 /// Reports the syntax errors in a TLC configuration file, and fails if there are any. TLC cannot be relied on for this:
 /// after some syntax errors, it silently ignores the rest of the file.
 fn check_configuration_syntax(root: &Compilation, configuration: &Path, format: MessageFormat) -> Result<(), Exit> {
@@ -220,10 +237,10 @@ impl TlaTools {
     ///
     /// The modules are written to a temporary directory, which is appended to the Java class path. TLC searches the
     /// class path last.
-    fn with_built_in_modules(mut self, compilation: &Compilation) -> Result<Self, Exit> {
+    fn with_built_in_modules(mut self, sources: &Sources) -> Result<Self, Exit> {
         let directory = self.temporary.path().join("modules");
         let failed = |e: io::Error| report::error(self.format, Some(&directory), &e.to_string(), None);
-        let mut modules = compilation.sources().files().filter(|f| f.path.starts_with("CommunityModules/")).peekable();
+        let mut modules = sources.files().filter(|f| f.path.starts_with("CommunityModules/")).peekable();
         if modules.peek().is_some() {
             fs::create_dir(&directory).map_err(failed)?;
             modules
@@ -260,8 +277,8 @@ impl TlaTools {
     }
 
     /// Runs TLC on the module `name`, and collects its output. Lines before the first error are also printed as they
-    /// arrive.
-    fn check(&self, directory: &Path, name: &str, arguments: &[String]) -> Result<TlcOutput, Exit> {
+    /// arrive, and with `prints_errors` all lines are.
+    fn check(&self, directory: &Path, name: &str, arguments: &[String], prints_errors: bool) -> Result<TlcOutput, Exit> {
         let mut tlc = self.java(directory);
         tlc.arg("tlc2.TLC").arg("-metadir").arg(self.temporary.path().join("states"));
         if self.generates_trace_modules(directory)? {
@@ -275,7 +292,7 @@ impl TlaTools {
             // Java prints in the encoding of the platform.
             let line = String::from_utf8_lossy(bytes.strip_suffix(b"\r").unwrap_or(&bytes));
             has_error |= starts_error(&line);
-            if !has_error {
+            if prints_errors || !has_error {
                 print(&format!("{line}\n"), self.format)?;
             }
             text.push_str(&line);

@@ -107,6 +107,12 @@ impl Report {
         self.standstill.first().filter(|_| matches!(self.verdict, Verdict::Holds)).map(String::as_str)
     }
 
+    /// Returns `true` if the [reason why the search stopped](Self::stop_reason) is a shortage of memory.
+    #[must_use]
+    pub fn is_out_of_memory(&self) -> bool {
+        self.stop_reason().is_some_and(is_about_memory)
+    }
+
     /// Returns the archetype and the name of each label at which no step was taken.
     pub fn never_taken(&self) -> impl Iterator<Item = (&str, &str)> {
         self.taken.iter().filter(|(.., count)| *count == 0).map(|(archetype, label, _)| (&**archetype, &**label))
@@ -175,6 +181,11 @@ impl fmt::Display for Report {
         }
         Ok(())
     }
+}
+
+/// Returns `true` if `reason`, the reason why a search has stopped, is a shortage of memory.
+pub(crate) fn is_about_memory(reason: &str) -> bool {
+    reason.contains("memory")
 }
 
 /// Returns `true` if `states` belong to a system of processes, and `false` for one that has only variables and actions.

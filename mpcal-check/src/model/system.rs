@@ -112,7 +112,8 @@ pub trait System: Sync {
     ///
     /// A worker that abandons an evaluation returns any [`Failure`], and [`each_initial`](Self::each_initial) any
     /// error. From then on this method must return `Some`. The search then ignores the failure and ends with an
-    /// incomplete result. It calls this method often, so the method should be cheap.
+    /// incomplete result. It calls this method often, so the method should be cheap. A reason must contain the word
+    /// "memory" exactly if memory is the cause.
     fn stop_reason(&self) -> Option<String> {
         None
     }

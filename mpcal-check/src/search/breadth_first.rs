@@ -25,7 +25,7 @@ use crate::search::dump::Dump;
 use crate::search::limits::{Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL};
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::pool::WorkerPool;
-use crate::search::{Checkpoint, Error, SearchOptions as Options};
+use crate::search::{Error, SearchOptions as Options};
 use crate::store::checkpoint::{self, SearchCounters};
 use crate::store::deduplicator::Deduplicator;
 use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
@@ -218,9 +218,10 @@ where
             frontiers.advance();
             search.visited.advance();
             search.begin_level(1);
-        } else if let Some(Checkpoint { file, .. }) = keep.as_ref().filter(|_| search.failure.lock().is_none()) {
+            search.report_milestone(0, &frontiers);
+        } else if let Some(file) = options.checkpoint_file(deadline).filter(|_| search.failure.lock().is_none()) {
             let generated = std::mem::take(search.generated.get_mut());
-            unkept = search.save_checkpoint(file, &mut frontiers, depth, taken(&workers)).err();
+            unkept = search.save_checkpoint(&file, &mut frontiers, depth, taken(&workers)).err();
             *search.generated.get_mut() = generated;
         }
     }
@@ -243,10 +244,11 @@ where
         // No checkpoint is written after a failure. The failing state counts as explored, so a resumed search would
         // miss it.
         let is_time = search.incomplete.load(Ordering::Relaxed) || search.is_due.load(Ordering::Relaxed);
-        if let Some(Checkpoint { file, .. }) = keep.as_ref().filter(|_| is_time && search.failure.lock().is_none()) {
-            unkept = search.save_checkpoint(file, &mut frontiers, depth, taken(&workers)).err();
+        if let Some(file) = options.checkpoint_file(deadline).filter(|_| is_time && search.failure.lock().is_none()) {
+            unkept = search.save_checkpoint(&file, &mut frontiers, depth, taken(&workers)).err();
         }
     }
+    search.report_milestone(depth.max(1), &frontiers);
     let unkept =
         unkept.or(search.dump.take().and_then(|dump| dump.into_inner().finish().err()).map(|error| error.to_string()));
     // Reads the coverage first, because reconstructing a counterexample executes steps again and would count them
@@ -538,6 +540,13 @@ where
         last_report.after = elapsed;
         let left = left + self.distinct().saturating_sub(last_report.distinct);
         (self.on_progress)(self.counts(last_report.depth, left));
+    }
+
+    /// Reports progress between two phases, if the system follows TLC, whose output has these counts.
+    fn report_milestone(&self, depth: u64, FrontierPair { level, next }: &FrontierPair) {
+        if self.system.checks_states_on_discovery() {
+            (self.on_progress)(self.counts(depth, (level.len() + next.len()) as u64));
+        }
     }
 
     fn counts(&self, depth: u64, left: u64) -> Progress {

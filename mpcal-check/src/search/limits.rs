@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
+use crate::model::report::is_about_memory;
 use crate::model::system::System;
 use crate::search::memory::MemoryWatch;
 use crate::store::frontier::BLOCK;
@@ -62,6 +63,11 @@ impl Deadline {
     /// Returns `true` if `system` has abandoned an evaluation, so that its latest results must be discarded.
     pub(crate) fn is_abandoned(&self, system: &impl System) -> bool {
         system.stop_reason().map(|reason| self.reason.get_or_init(|| reason)).is_some()
+    }
+
+    /// Returns `true` if the search has stopped because the process or the system is short of memory.
+    pub(crate) fn is_out_of_memory(&self) -> bool {
+        self.reason.get().is_some_and(|reason| is_about_memory(reason))
     }
 
     /// Returns `true` if a search of `system` must stop.

@@ -26,7 +26,7 @@ pub(super) fn code_actions(cx: &RequestContext<'_>, params: CodeActionParams) ->
         actions.push(CodeAction {
             title,
             kind: Some(CodeActionKind::QuickFix),
-            diagnostics: diagnostics::to_lsp(snapshot, &d).map(|d| vec![d]),
+            diagnostics: diagnostics::to_lsp(snapshot, snapshot.compilation().sources(), &d).map(|d| vec![d]),
             is_preferred: Some(true),
             edit: Some(change),
             ..CodeAction::default()

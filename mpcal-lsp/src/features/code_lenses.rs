@@ -1,4 +1,5 @@
-//! Code lenses above the MPCal block, which check or run the model or show the generated code.
+//! Code lenses above the MPCal block, which check or run the model or show the generated code. A module without such a
+//! block has the lenses that check it above its header.
 
 use gen_lsp_types::{CodeLens, CodeLensParams, Command};
 
@@ -15,20 +16,26 @@ const COMMANDS: [(&str, &str); 5] = [
     ("show Rust", "mpcal.showRust"),
 ];
 
+/// The number of entries at the start of [`COMMANDS`] that run a model checker, and so apply to any specification.
+const CHECK_COUNT: usize = 2;
+
 /// The title of the code lens that runs the model's program. This lens is shown only if the model's crate has a binary
 /// target.
 const RUN: &str = "run";
 
 /// Handles `textDocument/codeLens`.
 pub(super) fn lenses(cx: &RequestContext<'_>, params: CodeLensParams) -> Option<Vec<CodeLens>> {
-    let snapshot = cx.snapshot(&params.text_document.uri).filter(|s| s.is_model() && cx.has_lenses)?;
-    let at = snapshot.source.text.find("--mpcal")?;
-    let range = position::range(&snapshot.source, snapshot.source.span(at..at + "--mpcal".len()));
+    let snapshot = cx.snapshot(&params.text_document.uri).filter(|_| cx.has_lenses)?;
+    let (at, keyword, offered) = match snapshot.is_specification() {
+        true => (snapshot.module_keyword()?, "MODULE", &COMMANDS[..CHECK_COUNT]),
+        false => (snapshot.source.text.find("--mpcal")?, "--mpcal", &COMMANDS[..]),
+    };
+    let range = position::range(&snapshot.source, snapshot.source.span(at..at + keyword.len()));
     let arguments = Some(vec![snapshot.uri.0.clone().into()]);
     let lens = |(title, command): (&str, &str)| {
         let command =
             Command { title: title.into(), tooltip: None, command: command.into(), arguments: arguments.clone() };
         CodeLens { range, command: Some(command), data: None }
     };
-    Some(COMMANDS.into_iter().filter(|(title, _)| *title != RUN || snapshot.has_binary_target()).map(lens).collect())
+    Some(offered.iter().copied().filter(|(title, _)| *title != RUN || snapshot.has_binary_target()).map(lens).collect())
 }

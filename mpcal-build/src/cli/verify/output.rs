@@ -35,12 +35,11 @@ pub(super) fn deliver(
     if let Some(error) = &found.unkept {
         return report::error(format, Some(&flags.file), &format!("cannot save the checkpoint: {error}"), None);
     }
-    let is_out_of_time = flags.max_time.is_some_and(|limit| limits::time_left(limit).is_zero());
     match found.verdict {
         Verdict::Holds if findings.warnings.iter().any(|d| d.severity == Severity::Error) => Exit::Failure,
         Verdict::Holds if found.incomplete && limits::is_interrupted() => Exit::Interrupted,
         // The user did not ask for this stop, so a script must not take it for a success.
-        Verdict::Holds if found.stop_reason().is_some() && !is_out_of_time => Exit::Usage,
+        Verdict::Holds if found.is_out_of_memory() => Exit::Usage,
         Verdict::Holds => Exit::Success,
         Verdict::Violated(..) | Verdict::Unmet(..) => Exit::Failure,
     }

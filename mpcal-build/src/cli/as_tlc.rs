@@ -1,0 +1,318 @@
+//! `mpcal-build as-tlc`: the model checker behind TLC's command line, output format and exit codes.
+//!
+//! This file orders the phases of a run. `flags` parses the arguments, `messages` prints TLC's numbered messages,
+//! `verdict` maps a report to those messages, and `dump` writes the files of `-dump dot` and `-dumpTrace`.
+
+mod dump;
+mod flags;
+mod messages;
+mod verdict;
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use mpcal_check::{Checkpoint, Limits, Phase, Progress, Report, SearchOptions, SetupError, Strategy, Verdict, Walks};
+use mpcal_check::{Specification, SpecificationOptions};
+use mpcal_compiler::diagnostic::{Diagnostic, Severity};
+use mpcal_compiler::{with_stack, Sources, SpecCompilation};
+
+use self::flags::Flags;
+use self::messages::{location, now, Code, Printer, Status};
+use self::verdict::Outcome;
+use super::host::ProcessHost;
+use super::{limits, route, MessageFormat};
+use crate::Config;
+
+/// Model-check with the flags, output and exit codes of TLC, for existing scripts and editors.
+///
+/// This runs the built-in model checker, and needs no Java. It also runs if the executable is called `tlc` or `tlc2`,
+/// for example through a symbolic link. A flag that cannot affect the result is ignored, and a flag that is not
+/// implemented is an error. `as-tlc -help` lists the flags.
+///
+/// Exits with TLC's codes: 10 for a false assumption or postcondition, 11 for a deadlock, 12 for a violated invariant,
+/// 13 for a violated property, 14 for a failed assertion, 75 or 76 for an evaluation error, 150 for an error in a
+/// module and 151 for an error in the configuration.
+#[derive(clap::Args)]
+#[command(after_help = "\
+Examples:
+  # Check Spec.tla with Spec.cfg
+  mpcal-build as-tlc -workers auto Spec
+
+  # Print the numbered messages that editors read
+  mpcal-build as-tlc -tool -config MC.cfg MC.tla")]
+pub(super) struct AsTlc {
+    /// TLC's flags, and the module to check, with or without `.tla`.
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    arguments: Vec<String>,
+}
+
+/// The interval between two progress lines, as in TLC.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
+
+impl AsTlc {
+    /// Returns the command for the arguments of this process, if its executable was called by one of TLC's names.
+    pub(super) fn by_program_name() -> Option<Self> {
+        let mut arguments = std::env::args_os();
+        let program = PathBuf::from(arguments.next()?);
+        let is_tlc = program.file_stem().is_some_and(|name| name == "tlc" || name == "tlc2");
+        is_tlc.then(|| Self { arguments: arguments.map(|a| a.to_string_lossy().into_owned()).collect() })
+    }
+
+    pub(super) fn run(self, config: &Config) -> ExitCode {
+        let parsed = Flags::parse(&self.arguments);
+        let out = match &parsed {
+            Ok(flags) => Printer::new(flags.is_tool, flags.hides_warnings, flags.suppressed.clone()),
+            Err(_) => Printer::new(self.arguments.iter().any(|a| a == "-tool"), false, Vec::new()),
+        };
+        let version = env!("CARGO_PKG_VERSION");
+        out.info(Code::Version, &format!("TLC2 Version emulated by mpcal-build {version} (this is not TLC)"));
+        let status = match parsed {
+            Ok(flags) if flags.wants_help => {
+                out.line(flags::HELP);
+                Status::Success
+            }
+            Ok(flags) => {
+                let status = with_stack(|| Run { flags: &flags, out: &out }.check(config)).unwrap_or_else(|e| e);
+                out.finished(limits::elapsed());
+                status
+            }
+            Err(message) => {
+                out.error(Code::WrongArguments, &format!("{message}\nUse -help for the list of flags."));
+                Status::WrongArguments
+            }
+        };
+        ExitCode::from(status as u8)
+    }
+}
+
+/// One run of the drop-in mode.
+struct Run<'r> {
+    flags: &'r Flags,
+    out: &'r Printer,
+}
+
+impl Run<'_> {
+    fn check(&self, config: &Config) -> Result<Status, Status> {
+        let Self { flags, out } = *self;
+        self.print_mode();
+        limits::handle_interrupts().map_err(|error| self.fail(&error))?;
+        let compilation = self.compile(config)?;
+        out.info(Code::Starting, &format!("Starting... ({})", now()));
+        let mut search = self.search_options(&compilation)?;
+        let system = self.set_up(&compilation, search.limits)?;
+        search.limits.time = flags.stop_after.map(limits::time_left);
+        if flags.walks.is_some() && !system.properties().is_empty() {
+            out.warning("Simulation does not check liveness properties. It checks invariants and action properties.");
+        }
+        out.info(Code::ComputingInitial, "Computing initial states...");
+        let latest = Mutex::new((limits::elapsed(), 0));
+        let on_progress = |progress: Progress| {
+            let (printed_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
+            *left = progress.left;
+            if progress.phase == Phase::States && progress.depth == 0 {
+                out.initial_states(progress.generated, progress.distinct);
+            } else if limits::elapsed() >= *printed_at + PROGRESS_INTERVAL {
+                *printed_at = limits::elapsed();
+                out.progress(&progress);
+            }
+        };
+        let report = system.check(&search, &on_progress).map_err(|error| match error {
+            mpcal_check::Error::Evaluation(error) => {
+                out.error(Code::General, &error.to_string());
+                Status::SpecEvaluation
+            }
+            other => self.fail(&other.to_string()),
+        })?;
+        let left = latest.lock().unwrap_or_else(PoisonError::into_inner).1;
+        self.warn(compilation.sources(), &system.warnings());
+        let outcome = Outcome { system: &system, compilation: &compilation, report: &report, flags, out };
+        let status = outcome.print_verdict();
+        let files = self.write_files(&outcome).and(self.conclude_checkpoint(&report, &search));
+        outcome.print_statistics(left);
+        // The process is about to exit, and freeing millions of values would delay that.
+        std::mem::forget(system);
+        Ok(if status == Status::Success { files.err().unwrap_or(status) } else { status })
+    }
+
+    fn print_mode(&self) {
+        let Flags { seed, workers, .. } = self.flags;
+        let (code, mode) = match (self.flags.walks, self.flags.depth_first) {
+            (Some(_), _) => (Code::ModeSimulation, "Random Simulation"),
+            (None, Some(_)) => (Code::ModeDepthFirst, "depth-first search Model-Checking"),
+            (None, None) => (Code::ModeBreadthFirst, "breadth-first search Model-Checking"),
+        };
+        let workers = if code == Code::ModeBreadthFirst { *workers } else { 1 };
+        let (plural, cores, pid) = (if workers == 1 { "" } else { "s" }, flags::processors(), std::process::id());
+        let text = format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
+        self.out.info(code, &text);
+    }
+
+    /// Reads and resolves the modules and the configuration, and prints their errors as TLC's parser, SANY, does.
+    fn compile(&self, config: &Config) -> Result<SpecCompilation, Status> {
+        let Self { flags, out } = *self;
+        let mut config = config.clone();
+        config.include.push(PathBuf::from("."));
+        config.include.extend(flags.library.iter().cloned());
+        let unreadable = |code, status, error: crate::Error| {
+            out.error(code, &format!("Cannot read {}", error.to_string().trim_start_matches("error: ")));
+            status
+        };
+        let source = config.source(&flags.module).map_err(|e| unreadable(Code::ParsingFailed, Status::ModuleError, e))?;
+        let named = flags.configuration.as_ref().or(config.configuration.as_ref());
+        let path = match named {
+            Some(path) if path.exists() => path.clone(),
+            Some(path) => flags.module.with_file_name("").join(path),
+            None => flags.module.with_extension("cfg"),
+        };
+        let configuration = match route::bundled_configuration(&source).filter(|_| named.is_none() && !path.exists()) {
+            Some(bundled) => bundled,
+            None => config.source(&path).map_err(|e| unreadable(Code::ConfigurationUnreadable, Status::Error, e))?,
+        };
+        let configuration_path = configuration.path.clone();
+        out.tool_only(Code::ParserStart, "Starting SANY...");
+        let compilation = config.spec_compilation(source, Some(configuration), true);
+        let (sources, diagnostics) = (compilation.sources(), compilation.diagnostics());
+        let modules = || sources.files().filter(|file| file.path.ends_with(".tla"));
+        modules().for_each(|file| out.line(&format!("Parsing file {}", absolute(&file.path))));
+        let is_configuration = |d: &&Diagnostic| {
+            let path = &sources.file(d.primary.span).path;
+            d.code == "configuration" || (*path == configuration_path && !path.ends_with(".tla"))
+        };
+        let (in_configuration, in_modules): (Vec<_>, Vec<_>) =
+            diagnostics.iter().filter(|d| d.severity == Severity::Error).partition(is_configuration);
+        if !in_modules.is_empty() {
+            out.line(&format!("Semantic errors:\n\n*** Errors: {}\n", in_modules.len()));
+            for d in &in_modules {
+                out.line(&format!("{}\n\n{}\n\n", location(sources, d.primary.span), messages::describe(d)));
+            }
+        }
+        out.tool_only(Code::ParserEnd, "SANY finished.");
+        if !in_modules.is_empty() {
+            out.error(Code::ParsingFailed, "Parsing or semantic analysis failed.");
+            return Err(Status::ModuleError);
+        }
+        for d in &in_configuration {
+            out.error(Code::General, &messages::describe_at(sources, d));
+        }
+        if !in_configuration.is_empty() {
+            return Err(Status::ConfigurationError);
+        }
+        self.warn(sources, &diagnostics);
+        Ok(compilation)
+    }
+
+    fn warn(&self, sources: &Sources, warnings: &[Diagnostic]) {
+        warnings.iter().for_each(|d| self.out.warning(&messages::describe_at(sources, d)));
+    }
+
+    fn search_options(&self, compilation: &SpecCompilation) -> Result<SearchOptions, Status> {
+        let flags = self.flags;
+        let way = match (flags.walks, flags.depth_first) {
+            // TLC takes the given number of walks on each worker.
+            (Some(count), _) => {
+                let count = count.saturating_mul(flags.workers as u64);
+                Strategy::Walks(Walks { seed: flags.seed as u64, depth: flags.depth, count })
+            }
+            (None, Some(bound)) => Strategy::DepthFirst(bound),
+            (None, None) => Strategy::BreadthFirst,
+        };
+        let in_directory = |directory: &Path| {
+            directory.join(flags.module.file_name().unwrap_or_default()).with_extension("checkpoint")
+        };
+        let saves_checkpoints = flags.saves_checkpoints && matches!(way, Strategy::BreadthFirst);
+        let directory = flags.metadir.clone().unwrap_or_else(|| if saves_checkpoints { "states" } else { "." }.into());
+        fs::create_dir_all(&directory).map_err(|error| self.fail(&format!("{}: {error}", directory.display())))?;
+        let keep = match &flags.recover {
+            Some(path) if path.is_dir() => Some(Checkpoint { file: in_directory(path), resume: true }),
+            Some(path) => Some(Checkpoint { file: path.clone(), resume: true }),
+            None => saves_checkpoints.then(|| Checkpoint { file: in_directory(&directory), resume: false }),
+        };
+        let limits = Limits {
+            time: flags.stop_after.map(limits::time_left),
+            deadlock: !flags.allows_deadlock && compilation.check_deadlock() != Some(false),
+            interrupt: Some(&limits::INTERRUPTED),
+            ..Limits::default()
+        };
+        let spill = limits::spill(None, directory);
+        Ok(SearchOptions { threads: flags.workers, limits, way, keep, spill, dump: flags.dump.clone() })
+    }
+
+    /// Creates the system, which checks the assumptions.
+    fn set_up(&self, compilation: &SpecCompilation, limits: Limits) -> Result<Specification, Status> {
+        let Self { flags, out } = *self;
+        let mut host = ProcessHost::new(MessageFormat::Human, flags.allows_commands);
+        if let Some(path) = &flags.user_file {
+            let file = File::create(path).map_err(|error| self.fail(&format!("{}: {error}", path.display())))?;
+            host.print_file = Some(file);
+        }
+        let mut options = SpecificationOptions::default();
+        options.seed = flags.seed as u64;
+        options.limits = limits;
+        options.memory = limits::value_budget();
+        options.host = Some(Arc::new(host));
+        options.alias = true;
+        options.is_simulation = flags.walks.is_some();
+        Specification::new(compilation, options).map_err(|error| {
+            let (code, text, status) = match error {
+                SetupError::FalseAssumption(span, _) => {
+                    let text = format!("Assumption {} is false.", location(compilation.sources(), span));
+                    (Code::AssumptionFalse, text, Status::Assumption)
+                }
+                SetupError::Assumption(cause) => {
+                    (Code::AssumptionFailed, format!("Evaluating assumption failed.\n{cause}"), Status::Assumption)
+                }
+                SetupError::Configuration(cause) => (Code::General, cause, Status::ConfigurationError),
+                SetupError::Initial(cause) => (Code::General, cause, Status::SpecEvaluation),
+                other if limits::is_interrupted() => (Code::General, other.to_string(), Status::Interrupted),
+                other => (Code::General, other.to_string(), Status::Error),
+            };
+            out.error(code, &text);
+            status
+        })
+    }
+
+    fn write_files(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
+        let failed = |path: &Path, cause: String| self.fail(&format!("Cannot write {}: {cause}", path.display()));
+        if let Some((path, style)) = &self.flags.dot {
+            dump::graph(outcome.system, outcome.report, path, *style).map_err(|cause| failed(path, cause))?;
+        }
+        if let Some((path, trace)) = self.flags.trace.as_ref().and_then(|path| Some((path, dump::trace(outcome)?))) {
+            fs::write(path, trace.to_string()).map_err(|error| failed(path, error.to_string()))?;
+            self.out.line(&format!("\"CounterExample written: {}\"", path.display()));
+        }
+        Ok(())
+    }
+
+    /// Tells the user how to resume a search that has stopped. After a complete search, removes its checkpoint.
+    fn conclude_checkpoint(&self, report: &Report, search: &SearchOptions) -> Result<(), Status> {
+        if let Some(error) = &report.unkept {
+            return Err(self.fail(&format!("Cannot save the checkpoint or the dump: {error}")));
+        }
+        let requested = search.keep.as_ref().map(|keep| keep.file.clone());
+        let file = requested.or_else(|| Some(search.spill.as_ref()?.emergency_checkpoint()));
+        match file.filter(|file| file.exists()) {
+            Some(file) if report.incomplete && matches!(report.verdict, Verdict::Holds) => {
+                let text = format!("Checkpointing completed at ({}). Resume with -recover {}", now(), file.display());
+                self.out.info(Code::CheckpointEnd, &text);
+            }
+            // A leftover checkpoint does no harm.
+            Some(file) if matches!(report.verdict, Verdict::Holds) => _ = fs::remove_file(file),
+            Some(_) | None => {}
+        }
+        Ok(())
+    }
+
+    /// Reports an error that is not the specification's.
+    fn fail(&self, message: &str) -> Status {
+        self.out.error(Code::General, message);
+        Status::Error
+    }
+}
+
+/// Returns the absolute path of a module's file, or its given path if the module is built in.
+fn absolute(path: &str) -> String {
+    fs::canonicalize(path).map_or_else(|_| path.to_owned(), |path| path.display().to_string())
+}
