@@ -168,8 +168,9 @@ pub(crate) fn has_block(source: &Source) -> bool {
 #[must_use]
 pub fn mentions_mpcal_block(source: &Source) -> bool {
     let mentions = |line: &str| {
-        line.split_once("--mpcal")
-            .is_some_and(|(before, after)| !before.contains("\\*") && after.chars().next().is_none_or(char::is_whitespace))
+        line.split_once("--mpcal").is_some_and(|(before, after)| {
+            !before.contains("\\*") && after.chars().next().is_none_or(char::is_whitespace)
+        })
     };
     has_block(source) || source.text.lines().any(mentions)
 }

@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock};
 use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span};
-use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
+use mpcal_compiler::{Sources, SpecCompilation, SpecOptions, MAX_BYTES};
 
 use crate::settings::Settings;
 use crate::uri;

@@ -146,7 +146,8 @@ impl Run<'_> {
         };
         let workers = if code == Code::ModeBreadthFirst { *workers } else { 1 };
         let (plural, cores, pid) = (if workers == 1 { "" } else { "s" }, flags::processors(), std::process::id());
-        let text = format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
+        let text =
+            format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
         self.out.info(code, &text);
     }
 
@@ -160,7 +161,8 @@ impl Run<'_> {
             out.error(code, &format!("Cannot read {}", error.to_string().trim_start_matches("error: ")));
             status
         };
-        let source = config.source(&flags.module).map_err(|e| unreadable(Code::ParsingFailed, Status::ModuleError, e))?;
+        let source =
+            config.source(&flags.module).map_err(|e| unreadable(Code::ParsingFailed, Status::ModuleError, e))?;
         let named = flags.configuration.as_ref().or(config.configuration.as_ref());
         let path = match named {
             Some(path) if path.exists() => path.clone(),

@@ -69,8 +69,7 @@ impl Check {
             return Ok(());
         }
         let configuration = config.configuration_of(file).map_err(unreadable)?;
-        let compilation = route::compile_spec(source, configuration, config);
-        route::show_new(&compilation, &shown, format)
+        route::show_new(&config.spec_compilation(source, configuration, false), &shown, format)
     }
 
     /// Runs the selected back ends, and returns `true` if they all produce output.

@@ -31,13 +31,16 @@ pub(super) struct Refusal {
 }
 
 /// The phrases by which the archetype engine's messages name a limit.
-const LIMITS: [&str; 8] = [
+///
+/// Liveness under `SYMMETRY` or `VIEW` is not among them. Its verdict can be wrong, so the user must ask for it.
+const LIMITS: [&str; 9] = [
     "is not supported",
-    "are supported",
     "is too large",
     "cannot enumerate the infinite set",
     "` cannot be evaluated: ",
-    "cannot be checked",
+    "this property cannot be checked",
+    "cannot be checked under a CONSTRAINT",
+    "cannot be checked under an ACTION_CONSTRAINT",
     "a recursive temporal formula",
     "cannot evaluate a primed expression",
 ];
@@ -97,7 +100,10 @@ pub(super) fn route(
                 }
             }
             let reason = &refusal.as_ref().ok_or(Exit::Failure)?.reason;
-            report::note(format, &format!("checking the model's TLA+ translation instead of its archetypes ({reason})"));
+            report::note(
+                format,
+                &format!("checking the model's TLA+ translation instead of its archetypes ({reason})"),
+            );
         }
         show_new(&spec, &shown, format)?;
         Ok(plain(&spec, refusal.as_ref()))
@@ -124,7 +130,9 @@ fn take_refusals(
         // The archetype engine does not know the names that the translation defines, such as `Next`.
         let looks_like_limit = d.code == "unknown-name" || Refusal::of_error(&d.message).is_some();
         let is_limit = !spec.has_errors() || (looks_like_limit && !is_shared(d));
-        is_error(&d) && is_limit && !is_requested && d.code != "no-block"
+        // These errors warn of an entry that has no effect, in TLC as in the plain engine.
+        let is_pitfall = [&d.message, &d.primary.text].iter().any(|text| text.contains("TLC would"));
+        is_error(&d) && is_limit && !is_requested && !is_pitfall && d.code != "no-block"
     };
     let first = diagnostics.iter().find(|d| is_refusal(d))?;
     let file = compilation.sources().file(first.primary.span);
@@ -158,29 +166,16 @@ pub(super) fn show_new(spec: &SpecCompilation, shown: &[Diagnostic], format: Mes
     Ok(())
 }
 
-/// Compiles a plain specification. As for an MPCal model, PlusCal's `defaultInitValue` is a model value unless the
-/// configuration mentions it.
-pub(super) fn compile_spec(source: Source, configuration: Option<Source>, config: &Config) -> SpecCompilation {
-    const NAME: &str = "defaultInitValue";
-    let spec = config.spec_compilation(source.clone(), configuration.clone(), false);
-    let lacks_value = spec.has_errors() && spec.diagnostics().iter().any(|d| d.message.contains(NAME));
-    match configuration.filter(|configuration| lacks_value && !configuration.text.contains(NAME)) {
-        Some(old) => config.spec_compilation(source, Some(append(&old, &format!("CONSTANT {NAME} = {NAME}"))), false),
-        None => spec,
-    }
-}
-
 /// Compiles a plain specification for a search. If there is something to check but the configuration names no
 /// behaviour, the behaviour is `Spec`, or else `Init` and `Next`.
 fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &Config) -> SpecCompilation {
     let empty = Source::new(Path::new(&source.path).with_extension("cfg").display().to_string(), "");
     let given = configuration.unwrap_or(&empty);
-    let compile = |configuration| compile_spec(source.clone(), Some(configuration), config);
+    let compile = |configuration| config.spec_compilation(source.clone(), Some(configuration), false);
     let first = compile(given.clone());
     let lacks_behaviour = first.spec().is_some_and(|spec| {
         let has_properties = !spec.invariants.is_empty() || !spec.properties.is_empty();
-        let is_wanted = configuration.is_none() || has_properties || first.has_mpcal_block();
-        spec.behaviour.is_none() && !spec.variables.is_empty() && is_wanted
+        spec.behaviour.is_none() && !spec.variables.is_empty() && (configuration.is_none() || has_properties)
     });
     if !lacks_behaviour {
         return first;
@@ -194,7 +189,10 @@ fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &C
 
 /// Returns a configuration with one more entry at its end.
 fn append(configuration: &Source, entry: &str) -> Source {
-    Source::new(configuration.path.clone(), format!("{}\n{entry} \\* added by default\n", configuration.text.trim_end()))
+    Source::new(
+        configuration.path.clone(),
+        format!("{}\n{entry} \\* added by default\n", configuration.text.trim_end()),
+    )
 }
 
 /// Returns `source` if it holds its own configuration, after a line `---- CONFIG Name ----`.

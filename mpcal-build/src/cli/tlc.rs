@@ -278,7 +278,13 @@ impl TlaTools {
 
     /// Runs TLC on the module `name`, and collects its output. Lines before the first error are also printed as they
     /// arrive, and with `prints_errors` all lines are.
-    fn check(&self, directory: &Path, name: &str, arguments: &[String], prints_errors: bool) -> Result<TlcOutput, Exit> {
+    fn check(
+        &self,
+        directory: &Path,
+        name: &str,
+        arguments: &[String],
+        prints_errors: bool,
+    ) -> Result<TlcOutput, Exit> {
         let mut tlc = self.java(directory);
         tlc.arg("tlc2.TLC").arg("-metadir").arg(self.temporary.path().join("states"));
         if self.generates_trace_modules(directory)? {

@@ -162,9 +162,7 @@ impl Verify {
             Err(exit) => return exit,
         };
         match linked {
-            Some(linked) if linked.rust == rust => {
-                return self.verify(config, Some(linked), format)
-            }
+            Some(linked) if linked.rust == rust => return self.verify(config, Some(linked), format),
             Some(_) => {
                 let message =
                     "the compiled code is outdated: the model has changed while it was being compiled, or the checkout has changed since this tool was installed";

@@ -449,7 +449,20 @@ pub(crate) static OPERATORS: &[Operator] = &[
     op(Op::User, "\\asymp", &["≍"], "", Infix(5, 5, false), "", USER),
     op(Op::User, "\\doteq", &["≐"], "", Infix(5, 5, false), "", USER),
     op(Op::User, "\\propto", &["∝"], "", Infix(5, 5, false), "", USER),
+    op(Op::RandomSubset, "RandomSubset", &[], "Randomization", Call(2), "(Int, Set(a)) => Set(a)", NoRust(SAMPLES)),
+    op(
+        Op::RandomSetOfSubsets,
+        "RandomSetOfSubsets",
+        &[],
+        "Randomization",
+        Call(3),
+        "(Int, Int, Set(a)) => Set(Set(a))",
+        NoRust(SAMPLES),
+    ),
 ];
+
+/// The reason why the operators of the module `Randomization` have no implementation in Rust.
+const SAMPLES: &str = "it draws a random sample for a model checker";
 
 /// The symbols that are punctuation rather than operators, each with its other spellings.
 ///

@@ -47,6 +47,10 @@ impl<'r> EvalContext<'r> {
                     }
                     is_in
                 }
+                Op::Range if matches!(x, Value::Int(_)) => match (self.eval(&args[0])?, x, self.eval(&args[1])?) {
+                    (Value::Int(low), Value::Int(x), Value::Int(high)) => Ok((low..=high).contains(x)),
+                    _ => return self.in_enumerated(x, set),
+                },
                 Op::Nat => rt::is_nat(x),
                 Op::Int => rt::is_int(x),
                 Op::String => rt::is_string(x),

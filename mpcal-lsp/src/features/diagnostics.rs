@@ -53,7 +53,10 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
 /// the compiler.
 pub(crate) fn to_lsp(snapshot: &Snapshot, sources: &Sources, d: &diagnostic::Diagnostic) -> Option<Diagnostic> {
     let related = d.further.iter().filter_map(|a| {
-        Some(DiagnosticRelatedInformation { location: location_in(snapshot, sources, a.span)?, message: a.text.clone() })
+        Some(DiagnosticRelatedInformation {
+            location: location_in(snapshot, sources, a.span)?,
+            message: a.text.clone(),
+        })
     });
     let mut message = d.message.clone();
     if !d.primary.text.is_empty() {

@@ -63,15 +63,11 @@ pub fn big_union<T: Data>(s: &Set<Set<T>>) -> Set<T> {
 
 /// Evaluates `[s -> t]`: the set of all functions from `s` to `t`. Fails if there are more than 2^24.
 pub fn function_set<K: Data, V: Data>(s: &Set<K>, t: &Set<V>) -> Eval<Set<Function<K, V>>> {
+    if s.iter().fold(1_u64, |count, _| count.saturating_mul(t.len() as u64)) > MAX_ELEMENTS {
+        return fail(format!("set of functions is too large to enumerate: it has {}^{} elements", t.len(), s.len()));
+    }
     let mut all = vec![Function::new()];
     for key in s.iter() {
-        if (all.len() as u64).saturating_mul(t.len() as u64) > MAX_ELEMENTS {
-            return fail(format!(
-                "set of functions is too large to enumerate: it has {}^{} elements",
-                t.len(),
-                s.len()
-            ));
-        }
         all = all
             .iter()
             .flat_map(|f| {

@@ -117,7 +117,8 @@ pub(super) fn trace(outcome: &Outcome<'_>) -> Option<Json> {
         });
         json!({ "name": action_name(label), "location": location })
     };
-    let actions: Vec<_> = nodes.windows(2).zip(&states[1..]).map(|(pair, to)| json!([pair[0], action(to), pair[1]])).collect();
+    let actions: Vec<_> =
+        nodes.windows(2).zip(&states[1..]).map(|(pair, to)| json!([pair[0], action(to), pair[1]])).collect();
     nodes.truncate(states.len() - usize::from(back_to.is_some()));
     Some(json!({ "counterexample": { "action": actions, "state": nodes }, "vars": names }))
 }

@@ -139,7 +139,8 @@ impl Flags {
                 self.configuration = Some(if name.ends_with(".tla") { name.into() } else { with_suffix(name, ".cfg") });
             }
             "-workers" => {
-                let count = if rest.take_if(|value| value == "auto").is_some() { processors() } else { rest.number(flag)? };
+                let count =
+                    if rest.take_if(|value| value == "auto").is_some() { processors() } else { rest.number(flag)? };
                 self.workers = Some(count).filter(|count| *count > 0).ok_or("-workers needs at least one worker.")?;
             }
             "-deadlock" => self.allows_deadlock = true,

@@ -51,7 +51,8 @@ impl Outcome<'_> {
         }
         if let Err(failure) = self.system.check_postconditions(report) {
             let at = |name: &str| {
-                let all = self.spec().into_iter().flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
+                let all =
+                    self.spec().into_iter().flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
                 let body = all.filter(|named| *named.name == *name).find_map(|named| self.body(&named.term));
                 let span = body.map(|body| Span { start: body.location.start, end: body.location.end });
                 span.map(|span| format!(" at {}", location(self.compilation.sources(), span))).unwrap_or_default()
@@ -97,7 +98,8 @@ impl Outcome<'_> {
         let (code, text, status) = match (failure, states) {
             (None, _) => (Code::Deadlock, "Deadlock reached.".to_owned(), Status::Deadlock),
             (Some(failure), _) if Specification::is_failed_assertion(failure) => {
-                let text = format!("The first argument of Assert evaluated to FALSE; the second argument was:\n{failure}");
+                let text =
+                    format!("The first argument of Assert evaluated to FALSE; the second argument was:\n{failure}");
                 (Code::AssertionFailed, text, Status::Assertion)
             }
             (Some(Failure::Invariant(name)), [initial]) => {

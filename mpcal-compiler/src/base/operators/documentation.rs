@@ -61,6 +61,8 @@ impl Op {
             Op::Permutations => "`Permutations(S)`: the set of all bijections from `S` to `S`. It is used to declare a `SYMMETRY` set.",
             Op::SortSeq => "`SortSeq(q, Less)`: the sequence `q` sorted by the comparison operator `Less`.",
             Op::RandomElement => "`RandomElement(S)`: an element of `S` that TLC picks at random.",
+            Op::RandomSubset => "`RandomSubset(k, S)`: a subset of `S` with `k` elements, picked at random.",
+            Op::RandomSetOfSubsets => "`RandomSetOfSubsets(k, n, S)`: up to `k` random subsets of `S`, with `n` elements on average.",
             Op::JavaTime => "The current wall-clock time, as TLC reads it from Java.",
             Op::TLCGet => "`TLCGet(i)`: the value of TLC's register `i`.",
             Op::TLCSet => "`TLCSet(i, value)`: stores `value` in TLC's register `i`.",

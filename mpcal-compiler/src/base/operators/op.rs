@@ -87,4 +87,6 @@ pub enum Op {
     Guarantees,
     /// Any operator symbol that has no built-in meaning and that a module may define, such as `++`.
     User,
+    RandomSubset,
+    RandomSetOfSubsets,
 }
