@@ -1,5 +1,5 @@
-//! Tests of TLC configuration files: their syntax in every command, and the meaning of overrides. The expected values
-//! are those of TLC.
+//! Tests of TLC configuration files: their syntax in every command, the meaning of overrides, and their use with plain
+//! specifications. The expected values are those of TLC.
 #![cfg(feature = "cli")]
 
 mod project;
@@ -247,4 +247,93 @@ fn a_dependency_of_the_root_may_instantiate_the_model() {
         root_with_view("", &format!("CONSTANT {entry}")).expect("verify MC.tla", 1, "invariant Inv is violated");
     }
     root_with_view("W == INSTANCE View", "").expect("verify MC.tla", 1, "module-cycle");
+}
+
+/// Returns a project with a plain specification `S` that also has `definitions`, and the configuration `entries`.
+fn plain(definitions: &str, entries: &str) -> Project {
+    let module = format!(
+        r"---- MODULE S ----
+EXTENDS Naturals, TLC, IOUtils, Json
+VARIABLE x
+Init == x = 0
+Add(n) == x' = (x + n) % 4
+Next == \E n \in 1..2 : Add(n)
+{definitions}
+===="
+    );
+    Project::new(&[("S.tla", &module), ("S.cfg", entries), ("stdin", "2\nq\n"), ("limit.json", "[3]")])
+}
+
+#[test]
+fn every_command_accepts_a_plain_specification() {
+    let project = plain("Small == x < 4", "INVARIANT Small");
+    for (command, code, part) in [
+        ("check", 0, ""),
+        ("verify", 0, "9 states generated, 4 distinct, depth 3"),
+        ("verify --coverage", 0, "8 Add\n"),
+        ("verify --simulate --walks 3", 0, "partly checked: Small"),
+        ("verify --message-format json", 0, r#""distinct":4"#),
+        ("verify --graph states.dot --dump states.txt", 0, "checked: Small"),
+        ("verify --checkpoint kept --max-states 1", 0, "saved a checkpoint to kept"),
+        ("verify --checkpoint kept", 2, "already exists"),
+        ("verify --checkpoint kept --resume", 0, "9 states generated, 4 distinct"),
+        ("verify --compiled", 2, "`--compiled` needs an MPCal block"),
+        ("verify --test found.rs", 2, "`--test` needs an MPCal block"),
+        ("walk", 0, "  2  Add(2)\n    x = 2\n"),
+    ] {
+        project.expect(&format!("{command} S.tla"), code, part);
+    }
+    let read = |name| std::fs::read_to_string(project.path(name)).unwrap();
+    assert!(read("states.dot").contains("s0 -> s1 [label=\"Add(1)\"]") && read("states.txt").contains("State 4:"));
+    let violated = plain("Small == x < 2", "INIT Init NEXT Next INVARIANT Small");
+    violated.expect("verify --itf trace.json S.tla", 1, "2: Add(2)\n    x = 2\n");
+    assert!(std::fs::read_to_string(violated.path("trace.json")).unwrap().contains(r#""step": "Add(2)""#));
+    plain("Small == y < 2", "").expect("check S.tla", 1, "unknown-name");
+}
+
+#[test]
+fn assumptions_and_postconditions_are_checked() {
+    for (assumption, code, part) in [("2 > 1", 0, "only the assumptions"), ("1 > 2", 1, "this assumption is false")] {
+        let module = format!("---- MODULE A ----\nEXTENDS Naturals\nASSUME {assumption}\n====");
+        Project::new(&[("A.tla", &module)]).expect("verify A.tla", code, part);
+    }
+    let project = |count| plain(&format!("P == TLCGet(\"distinct\") = {count}"), "INIT Init NEXT Next POSTCONDITION P");
+    project(4).expect("verify S.tla", 0, "; checked: P");
+    project(5).expect("verify S.tla", 1, "postcondition P is violated");
+    project(5).expect("verify --max-states 1 S.tla", 0, "not checked: P");
+}
+
+#[test]
+fn a_specification_can_print_and_read_files_but_needs_a_flag_for_commands() {
+    let project = plain(r#"ASSUME PrintT(JsonDeserialize("limit.json"))"#, "");
+    project.expect("verify S.tla", 0, "<<3>>\n");
+    project.expect("verify --message-format json S.tla", 0, "}\n{\"print\":\"<<3>>\"}\n");
+    if cfg!(unix) {
+        let project = plain(r#"ASSUME IOExec(<<"touch", "made">>).exitValue = 0"#, "");
+        project.expect("verify S.tla", 1, "--allow-commands");
+        assert!(!project.path("made").exists());
+        project.expect("verify --allow-commands S.tla", 0, "no error was found");
+        assert!(project.path("made").exists());
+    }
+}
+
+#[test]
+fn the_translation_is_checked_only_if_the_model_needs_it() {
+    let project = |invariant: &str| {
+        let model = format!(
+            "---- MODULE M ----\nEXTENDS Naturals, FiniteSets\n(* --mpcal M {{ variables x = 0; process (p = 1) {{ a: x := 1 }} }} *)\n\
+             Inv == {invariant}\n===="
+        );
+        Project::new(&[("M.tla", &model), ("M.cfg", "INVARIANT Inv")])
+    };
+    let output = project("x = 0").expect("verify M.tla", 1, "2: p(1) takes a\n");
+    assert!(!output.contains("note:"), "{output}");
+    project("x = 0").expect("verify --as-tla M.tla", 1, "2: a\n");
+    project("ENABLED a").expect("verify M.tla", 1, "2: a\n");
+    project("ENABLED a").expect("verify --branches M.tla", 1, "there is no `a`");
+    project("x < Cardinality([1..9 -> 1..7])").expect("verify M.tla", 0, "note: checking the model's TLA+ translation");
+    for invariant in ["x < Limit", "ENABLED Next /\\ x < Limit"] {
+        let output = project(invariant).expect("verify M.tla", 1, "there is no `Limit`");
+        assert_eq!(output.matches("error[").count(), 1, "{output}");
+    }
 }

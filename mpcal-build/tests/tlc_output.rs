@@ -1,4 +1,4 @@
-//! Tests of `explain-trace` on TLC's output, in both the plain and the `-tool` format.
+//! Tests of TLC's output, in both the plain and the `-tool` format: `explain-trace` reads it, and `as-tlc` writes it.
 #![cfg(feature = "cli")]
 
 mod project;
@@ -58,4 +58,103 @@ fn only_a_completed_run_is_a_success() {
     explain("TLC Bug: An internal fault.\n", 1, "An internal fault.");
     explain("Exception in thread \"main\" java.lang.OutOfMemoryError\n", 1, "OutOfMemoryError");
     explain("Error: The behavior up to this point is:\n", 1, "error: ");
+}
+
+/// Returns a project with a plain specification `S`, whose configuration is `entries`.
+fn specification(entries: &str) -> Project {
+    let module = r#"---- MODULE S ----
+EXTENDS Naturals, Sequences, TLC
+VARIABLES x, y
+Init == x = 0 /\ y = "a"
+Add(n) == x < 2 /\ x' = x + n /\ UNCHANGED y
+Reset == x >= 2 /\ x' = 0 /\ y' = y
+Grow == \E n \in 1..2 : Add(n)
+Next == Grow \/ Reset
+Spec == Init /\ [][Next]_<<x, y>>
+Fair == Spec /\ WF_x(Next)
+Asserting == Add(1) /\ Assert(x = 0, "not zero")
+Failing == Add(Head(<<>>))
+Small == x < 2
+Positive == x > 0
+AlwaysPositive == []Positive
+Broken == <<TRUE>>[x + 1]
+Rises == [][x' > x]_x
+Settles == <>[](x = 1)
+Many == TLCGet("distinct") > 9
+===="#;
+    Project::new(&[("S.tla", module), ("S.cfg", entries)])
+}
+
+#[test]
+fn the_drop_in_mode_has_the_messages_and_exit_codes_of_tlc() {
+    for (entries, code, part) in [
+        ("SPECIFICATION Spec", 0, "7 states generated, 4 distinct states found, 0 states left on queue.\nThe depth"),
+        ("SPECIFICATION Spec", 0, "Finished computing initial states: 1 distinct state generated at "),
+        ("SPECIFICATION Spec POSTCONDITION Many", 10, "Error: Postcondition Many at line 19, col 9 to line 19, col 30"),
+        ("INIT Init NEXT Grow", 11, "Error: Deadlock reached.\nError: The behavior up to this point is:\nState 1: <In"),
+        ("SPECIFICATION Spec INVARIANT Small", 12, "State 2: <Add(2) line 5, col 11 to line 5, col 44 of module S>\n"),
+        ("SPECIFICATION Spec INVARIANT Positive", 12, "Positive is violated by the initial state:\n/\\ x = 0\n"),
+        ("SPECIFICATION Spec PROPERTY AlwaysPositive", 12, "Invariant AlwaysPositive is violated by the initial"),
+        ("SPECIFICATION Spec PROPERTY Positive", 13, "Error: Property Positive is violated by the initial state"),
+        ("SPECIFICATION Spec PROPERTY Rises", 13, "Error: Action property Rises is violated."),
+        ("SPECIFICATION Spec PROPERTY Settles", 13, ": Stuttering\n"),
+        ("SPECIFICATION Fair PROPERTY Settles", 13, "Back to state 1: <Reset line 6, col 10 to line 6, col 35"),
+        ("INIT Init NEXT Asserting", 14, "The first argument of Assert evaluated to FALSE"),
+        ("INIT Init NEXT Failing", 75, "Head"),
+        ("SPECIFICATION Spec INVARIANT Broken", 76, "Error: Evaluating invariant Broken failed."),
+        ("SPECIFICATION Missing", 151, "does not define `Missing`"),
+    ] {
+        specification(entries).expect("as-tlc S", code, part);
+    }
+    let invalid = Project::new(&[("S.tla", "---- MODULE S ----\nA == B\n===="), ("S.cfg", "")]);
+    invalid.expect("as-tlc S.tla", 150, "line 2, col 6 to line 2, col 6 of module S\n");
+    let assumes = Project::new(&[("S.tla", "---- MODULE S ----\nASSUME 1 = 2\n===="), ("S.cfg", "")]);
+    assumes.expect("as-tlc S.tla", 10, "Error: Assumption line 2, col 8 to line 2, col 12 of module S is false.");
+}
+
+#[test]
+fn the_drop_in_mode_applies_ignores_or_rejects_each_flag() {
+    let project = specification("INIT Init NEXT Grow");
+    let read = |name| std::fs::read_to_string(project.path(name)).unwrap();
+    for (flags, code, part) in [
+        ("-XX:+UseParallelGC -cp tools.jar tlc2.TLC -deadlock -workers auto -fp 1 -cleanup", 0, "No error has been"),
+        ("-config S -tool", 11, "@!@!@STARTMSG 2114:1 @!@!@\nDeadlock reached.\n@!@!@ENDMSG 2114 @!@!@\n"),
+        ("-difftrace", 11, "of module S>\n/\\ x = 2\n\n"),
+        ("-deadlock -simulate num=3 -depth 1 -seed -7", 0, "Simulation using seed -7"),
+        ("-deadlock -dfid 9", 0, " 4 distinct states found.\n"),
+        ("-deadlock -coverage 1", 0, "line 5, col 44 of module S: 4\n"),
+        ("-deadlock -dump states -dump dot,actionlabels graph", 0, ""),
+        ("-dumpTrace json trace.json", 11, "CounterExample written"),
+        ("-deadlock -checkpoint 1 -metadir kept -Dtlc2.TLC.stopAfter=0", 0, "not every state was explored"),
+        ("-deadlock -recover kept", 0, "4 distinct states found, 0 states left"),
+        ("-continue", 1, "-continue is not implemented"),
+        ("-workers many", 1, "-workers needs a number"),
+        ("-unheard", 1, "unrecognized option: -unheard"),
+        ("-config Absent", 255, "Cannot read Absent.cfg"),
+    ] {
+        project.expect(&format!("as-tlc {flags} S"), code, part);
+    }
+    assert_eq!(read("states.dump").matches("State ").count(), 4);
+    assert_eq!(read("graph.dot").matches("[label=\"Add(").count(), 4);
+    assert!(read("trace.json").contains(r#"[2,{"x":2,"y":"a"}]"#), "{}", read("trace.json"));
+}
+
+#[cfg(unix)]
+#[test]
+fn an_executable_called_tlc_is_the_drop_in_mode() {
+    let project = specification("SPECIFICATION Spec INVARIANT Small");
+    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_mpcal-build"), project.path("tlc")).unwrap();
+    let output = std::process::Command::new(project.path("tlc")).arg(project.path("S")).output().unwrap();
+    assert_eq!(output.status.code(), Some(12), "{output:?}");
+}
+
+#[test]
+fn the_output_of_the_drop_in_mode_can_be_explained() {
+    let model = "---- MODULE M ----\nEXTENDS Naturals\n(* --mpcal M { variables c = 0; { l: c := 1; m: c := 2 } } *)\n\
+                 Small == c < 2\n====";
+    let project = Project::new(&[("M.tla", model), ("M.cfg", "SPECIFICATION Spec INVARIANT Small")]);
+    for command in ["as-tlc M", "as-tlc -tool M"] {
+        std::fs::write(project.path("stdin"), project.expect(command, 12, "")).unwrap();
+        project.expect("explain-trace M.tla", 1, "c = 2  (was 1)");
+    }
 }

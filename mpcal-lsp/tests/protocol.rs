@@ -338,6 +338,26 @@ fn unsaved_modules_are_used() {
 }
 
 #[test]
+fn a_plain_specification_has_diagnostics_and_lenses() {
+    let mut editor = Editor::with_model("---- MODULE lock ----\nVARIABLE held\nNext == held' = ~hold\n====\n");
+    let diagnostics = editor.diagnostics(MODEL, Some(1));
+    assert!(diagnostics.starts_with("2:17-2:21 unknown-name") && diagnostics.lines().count() == 1, "{diagnostics}");
+    editor.edit(2, [2, 17, 2, 21], "held");
+    assert_eq!(editor.diagnostics(MODEL, Some(2)), "");
+    let lenses = editor.request_document("textDocument/codeLens");
+    let titles = lenses.as_array().unwrap().iter().map(|l| l["command"]["title"].as_str().unwrap().to_owned());
+    assert_eq!(titles.collect::<Vec<_>>(), ["check", "check with TLC"]);
+}
+
+#[test]
+fn an_error_in_an_algorithm_is_reported_once() {
+    let algorithm = "(* --algorithm lock\nvariables n = 0;\nbegin\n  add: n := missing;\nend algorithm *)";
+    let mut editor = Editor::with_model(&format!("---- MODULE lock ----\n{algorithm}\n====\n"));
+    let diagnostics = editor.diagnostics(MODEL, Some(1));
+    assert!(diagnostics.starts_with("4:12-4:19 unknown-name") && diagnostics.lines().count() == 1, "{diagnostics}");
+}
+
+#[test]
 fn a_model_has_an_outline_and_folding_ranges() {
     fn outline(list: &Value, depth: usize, out: &mut String) {
         for s in list.as_array().into_iter().flatten() {

@@ -104,7 +104,7 @@ fn check_resumption(extra_arguments: &[&str]) {
     // An existing checkpoint file is not overwritten by accident.
     fs::write(path("kept"), "ten hours of work").expect("the file can be written");
     let output = command(directory.path(), &[]).output().expect("the command runs");
-    assert!(output.status.code() == Some(1) && text(&output).contains("add `--resume`"), "{}", text(&output));
+    assert!(output.status.code() == Some(2) && text(&output).contains("add `--resume`"), "{}", text(&output));
     fs::remove_file(path("kept")).expect("the checkpoint exists");
 
     // Stop at a state limit twice, then run to the end.
@@ -129,7 +129,7 @@ fn check_resumption(extra_arguments: &[&str]) {
         damaged[at] ^= 4;
         fs::write(path("kept"), &damaged).expect("the file can be written");
         let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
-        assert!(output.status.code() == Some(1) && text(&output).contains("cannot resume"), "{at}: {}", text(&output));
+        assert!(output.status.code() == Some(2) && text(&output).contains("cannot resume"), "{at}: {}", text(&output));
     }
     // Each block starts with its length and a hash. Drop the last block, so that the file is truncated but every
     // remaining hash is valid.
@@ -140,7 +140,7 @@ fn check_resumption(extra_arguments: &[&str]) {
     }
     fs::write(path("kept"), &checkpoint[..last]).expect("the file can be written");
     let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
-    assert!(output.status.code() == Some(1) && text(&output).contains("cannot resume"), "{}", text(&output));
+    assert!(output.status.code() == Some(2) && text(&output).contains("cannot resume"), "{}", text(&output));
     fs::write(path("kept"), &checkpoint).expect("the file can be written");
     fs::write(path("long.cfg"), "SPECIFICATION Spec\nINVARIANT Unfinished\n").expect("the file can be written");
     let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
