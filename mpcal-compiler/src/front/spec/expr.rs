@@ -85,9 +85,11 @@ impl Resolver<'_> {
                 TermKind::Exists(self.binders(bindings, e.span), self.boxed(body))
             }
             ExprKind::Temporal(names, body) => {
-                self.bind_all(names);
-                self.expr(body);
-                TermKind::Unsupported("cannot check a formula with `\\EE` or `\\AA`: use a refinement mapping".into())
+                // This has the form of an unbounded quantifier, so that a selector can still reach the body.
+                let message = "cannot check a formula with `\\EE` or `\\AA`: use a refinement mapping";
+                let set = term(TermKind::Unsupported(message.into()), e.span);
+                let binder = Binder { names: self.bind_all(names), is_tuple: true, set };
+                TermKind::Exists(vec![binder], self.boxed(body))
             }
             ExprKind::Except(base, updates) => TermKind::Except(
                 self.boxed(base),
