@@ -102,7 +102,7 @@ impl Run<'_> {
         let compilation = self.compile(config)?;
         out.info(Code::Starting, &format!("Starting... ({})", now()));
         let mut search = self.search_options(&compilation)?;
-        let system = self.set_up(&compilation, search.limits)?;
+        let system = self.set_up(&compilation, &search)?;
         search.limits.time = flags.stop_after.map(limits::time_left);
         if flags.walks.is_some() && !system.properties().is_empty() {
             out.warning("Simulation does not check liveness properties. It checks invariants and action properties.");
@@ -243,16 +243,17 @@ impl Run<'_> {
     }
 
     /// Creates the system, which checks the assumptions.
-    fn set_up(&self, compilation: &SpecCompilation, limits: Limits) -> Result<Specification, Status> {
+    fn set_up(&self, compilation: &SpecCompilation, search: &SearchOptions) -> Result<Specification, Status> {
         let Self { flags, out } = *self;
-        let mut host = ProcessHost::new(MessageFormat::Human, flags.allows_commands);
+        let mut host =
+            ProcessHost::new(MessageFormat::Human, flags.allows_commands).describing(search, flags.is_generating);
         if let Some(path) = &flags.user_file {
             let file = File::create(path).map_err(|error| self.fail(&format!("{}: {error}", path.display())))?;
             host.print_file = Some(file);
         }
         let mut options = SpecificationOptions::default();
         options.seed = flags.seed as u64;
-        options.limits = limits;
+        options.limits = search.limits;
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(host));
         options.alias = true;

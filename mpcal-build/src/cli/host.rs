@@ -1,10 +1,13 @@
 //! [`ProcessHost`], which gives operators such as `Print`, `JsonDeserialize` and `IOExec` access to the real world.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
+use mpcal_check::{SearchOptions, Strategy, Walks};
 use mpcal_eval::Host;
+use mpcal_values::Value;
 use serde_json::json;
 
 use super::MessageFormat;
@@ -19,11 +22,26 @@ pub(super) struct ProcessHost {
     allows_commands: bool,
     /// The file that receives printed lines instead of standard output.
     pub(super) print_file: Option<File>,
+    /// The fields of `TLCGet("config")` that describe the search.
+    settings: Vec<(&'static str, Value)>,
 }
 
 impl ProcessHost {
     pub(super) fn new(format: MessageFormat, allows_commands: bool) -> Self {
-        Self { format, allows_commands, print_file: None }
+        Self { format, allows_commands, print_file: None, settings: Vec::new() }
+    }
+
+    /// Makes `TLCGet("config")` describe `search`. With `is_generating`, random walks report the mode of TLC's
+    /// `-generate`.
+    pub(super) fn describing(mut self, search: &SearchOptions, is_generating: bool) -> Self {
+        self.settings = vec![("deadlock", Value::Bool(search.limits.deadlock))];
+        if let Strategy::Walks(Walks { depth, count, .. }) = search.way {
+            // TLC reports an unlimited number as -1.
+            let number = |number: u64| Value::Int(i32::try_from(number).unwrap_or(-1).into());
+            let mode = Value::Str(if is_generating { "generate" } else { "simulate" }.into());
+            self.settings.extend([("mode", mode), ("depth", number(depth)), ("traces", number(count))]);
+        }
+        self
     }
 }
 
@@ -49,6 +67,8 @@ impl Host for ProcessHost {
     }
 
     fn write_file(&self, path: &str, bytes: &[u8], append: bool) -> Result<(), String> {
+        // `JsonSerialize` creates missing directories. If that fails, so does opening the file.
+        let _ = Path::new(path).parent().map(fs::create_dir_all);
         let file = OpenOptions::new().create(true).write(true).append(append).truncate(!append).open(path);
         file.and_then(|mut file| file.write_all(bytes)).map_err(|error| format!("cannot write {path}: {error}"))
     }
@@ -56,6 +76,10 @@ impl Host for ProcessHost {
     fn environment(&self) -> Vec<(String, String)> {
         let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
         std::env::vars_os().map(|(name, value)| (text(name), text(value))).collect()
+    }
+
+    fn settings(&self) -> Vec<(&'static str, Value)> {
+        self.settings.clone()
     }
 
     fn run(&self, command: &[String], environment: &[(String, String)]) -> Result<(i32, String, String), String> {

@@ -86,6 +86,8 @@ pub(super) struct Flags {
     pub(super) allows_commands: bool,
     /// The number of random walks for each worker, or `None` for an exhaustive search.
     pub(super) walks: Option<u64>,
+    /// `true` if the walks were requested with `-generate`, which only `TLCGet("config")` reveals.
+    pub(super) is_generating: bool,
     /// The maximum number of steps in a walk.
     pub(super) depth: u64,
     pub(super) seed: i64,
@@ -145,7 +147,10 @@ impl Flags {
             }
             "-deadlock" => self.allows_deadlock = true,
             "--allow-commands" => self.allows_commands = true,
-            "-simulate" | "-generate" => self.read_simulation(rest)?,
+            "-simulate" | "-generate" => {
+                self.is_generating = flag == "-generate";
+                self.read_simulation(rest)?;
+            }
             "-depth" => self.depth = u64::try_from(rest.number::<i64>(flag)?).unwrap_or(u64::MAX),
             "-seed" => self.seed = rest.number(flag)?,
             "-dfid" => self.depth_first = Some(rest.number::<u64>(flag)?.saturating_sub(1)),

@@ -102,7 +102,7 @@ impl<'r> Run<'r> {
         options.seed = flags.seed;
         options.limits = search.limits;
         options.memory = limits::value_budget();
-        options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands)));
+        options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands).describing(&search, false)));
         options.alias = flags.itf.is_none();
         options.is_simulation = flags.simulate;
         let system = match Specification::new(compilation, options) {
