@@ -233,6 +233,17 @@ impl Tools {
 
     /// Runs Java, kills it if it takes longer than `limit`, and returns its output.
     fn java_within(&self, limit: Duration, directory: &Path, arguments: &[&str]) -> String {
+        self.run_java(limit, directory, arguments).1
+    }
+
+    /// Runs TLC with one worker for at most a minute, and returns its exit code and output.
+    #[must_use]
+    pub fn tlc(&self, directory: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+        self.run_java(Duration::from_secs(60), directory, &[&["tlc2.TLC"], arguments].concat())
+    }
+
+    /// Runs Java and returns its exit code and output. The code is `None` if Java was killed at `limit`.
+    fn run_java(&self, limit: Duration, directory: &Path, arguments: &[&str]) -> (Option<i32>, String) {
         // SANY unpacks the standard modules into the temporary directory, so concurrent runs each need their own.
         let temporary = tempfile::tempdir().expect("a directory can be made");
         if let Some(at) = arguments.iter().position(|argument| *argument == "-config") {
@@ -264,8 +275,9 @@ impl Tools {
         while start.elapsed() < limit && java.try_wait().expect("java is a child").is_none() {
             std::thread::sleep(Duration::from_millis(10));
         }
-        java.kill().and_then(|()| java.wait()).expect("java can be stopped");
-        logs.map(|log| String::from_utf8_lossy(&fs::read(log).expect("the file was written")).into_owned()).concat()
+        let status = java.kill().and_then(|()| java.wait()).expect("java can be stopped");
+        let read = |log: PathBuf| String::from_utf8_lossy(&fs::read(log).expect("the file was written")).into_owned();
+        (status.code(), logs.map(read).concat())
     }
 
     /// Translates PlusCal to TLA+ in place with `pcal.trans`.

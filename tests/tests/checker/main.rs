@@ -20,6 +20,7 @@ mod reduced;
 mod resumed;
 mod searches;
 mod simulated;
+mod specs;
 mod step_logs;
 mod traces;
 mod traps;

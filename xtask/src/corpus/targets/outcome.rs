@@ -97,9 +97,12 @@ impl Outcome {
             Some(12) => Verdict::Safety,
             Some(13) => Verdict::Liveness,
             Some(14) => Verdict::Assertion,
+            Some(255) if ["out of memory", "The search stopped"].iter().any(|text| self.error.contains(text)) => {
+                Verdict::Crash
+            }
             // TLC has no code of its own for many evaluation errors, such as those in the initial predicate.
             Some(75..=77 | 255) => Verdict::EvaluationError,
-            Some(2 | 150 | 151) => Verdict::NotAccepted,
+            Some(1 | 2 | 150 | 151) => Verdict::NotAccepted,
             _ => Verdict::Crash,
         }
     }
