@@ -32,7 +32,7 @@ pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
 pub use self::temporal::Temporal;
 pub(crate) use self::temporal::{Obligation, Predicate};
-use crate::machine::{Code, Frame, LazyCell, Machine, Site};
+use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
 use crate::spec::{DefinitionId, Spec, Term, TermKind, Update};
 use crate::value::{Symbolic, ValueId};
 
@@ -80,10 +80,14 @@ fn share(shared: &Arc<Code>) -> Code {
 }
 
 impl<'s> Compiler<'s> {
-    pub(crate) fn new(spec: &'s Spec, machine: Machine) -> Self {
+    pub(crate) fn new(spec: &'s Spec, mut machine: Machine) -> Self {
+        let analysis = Analysis::new(spec);
+        let auxiliary = analysis.substitutions.iter().map(|id| spec.definitions[id.0 as usize].name.clone());
+        let variables: Vec<_> = spec.variables.iter().cloned().chain(auxiliary).collect();
+        machine.state = Registers::new(Arc::new(Layout::new(variables, &vec![Shape::Slot; spec.variables.len()])));
         Self {
             spec,
-            analysis: Analysis::new(spec),
+            analysis,
             machine,
             scopes: Scopes::default(),
             instances: Instances::default(),
@@ -132,6 +136,9 @@ impl<'s> Compiler<'s> {
     pub(crate) fn value(&mut self, t: Scoped<'s>) -> Code {
         if let Err(code) = self.count_term(t) {
             return code;
+        }
+        if let Some(variable) = self.auxiliary_variable(t) {
+            return Code::Variable(variable as u32);
         }
         if !self.summary(t).is_constant() {
             return self.form(t);

@@ -87,6 +87,8 @@ pub(crate) struct Machine {
     pub(crate) constants: Vec<ValueId>,
     pub(crate) closures: Vec<Arc<Closure>>,
     pub(crate) state: Registers,
+    /// Registers that nested uses of `ENABLED` have finished with.
+    spare_states: Vec<Registers>,
     pub(crate) memo: MemoTables,
     operations: OperationCache,
     /// The explicit sets `a..b` for small bounds, or [`ValueId::NONE`] where they have not been built.
@@ -117,7 +119,7 @@ fn stack_address() -> usize {
 }
 
 impl Machine {
-    pub(crate) fn new(store: Store, shared: SharedValues, run: Arc<Run>, variables: Vec<Arc<str>>) -> Self {
+    pub(crate) fn new(store: Store, shared: SharedValues, run: Arc<Run>) -> Self {
         Self {
             store,
             stack: Vec::new(),
@@ -127,7 +129,8 @@ impl Machine {
             saved_cells: Vec::new(),
             constants: Vec::new(),
             closures: Vec::new(),
-            state: Registers::new(Arc::new(Layout::unsplit(variables))),
+            state: Registers::new(Arc::new(Layout::new(Vec::new(), &[]))),
+            spare_states: Vec::new(),
             memo: MemoTables::default(),
             operations: OperationCache::default(),
             intervals: Vec::new(),

@@ -163,7 +163,7 @@ impl Program {
     pub fn new(spec: &Spec, options: Options) -> Result<Self, SetupError> {
         let store = Store::new(Arc::new(Names::new(&spec.names, spec.dialect)), spec.dialect);
         let (shared, run) = (SharedValues::new(Arc::new(SharedStore::new())), Arc::new(Run::new(options)));
-        let mut compiler = Compiler::new(spec, Machine::new(store, shared, run, spec.variables.clone()));
+        let mut compiler = Compiler::new(spec, Machine::new(store, shared, run));
         for NamedTerm { term, .. } in &spec.assumptions {
             let code = compiler.expression(Scoped::closed(term));
             let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));

@@ -250,6 +250,9 @@ pub enum Builtin {
     /// `UNCHANGED e`.
     Unchanged,
     /// `ENABLED A`.
+    ///
+    /// Inside an instance, `ENABLED` quantifies over the next values of the instantiated module's own variables. The
+    /// definitions that replace such variables therefore follow as further operands, each as a call without arguments.
     Enabled,
     /// `A \cdot B`.
     Compose,
@@ -257,9 +260,9 @@ pub enum Builtin {
     ActionOrStutter,
     /// `<<A>>_v`, with the operands `A` and `v`.
     ActionAndChange,
-    /// `WF_v(A)`, with the operands `A` and `v`.
+    /// `WF_v(A)`, with the operands `A` and `v`, and then those that [`Enabled`](Self::Enabled) has after `A`.
     WeakFairness,
-    /// `SF_v(A)`, with the operands `A` and `v`.
+    /// `SF_v(A)`, with the same operands as [`WeakFairness`](Self::WeakFairness).
     StrongFairness,
     /// `[]F`.
     Always,

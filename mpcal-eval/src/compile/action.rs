@@ -132,10 +132,11 @@ fn conjunction(location: Location, actions: Vec<Action>) -> Action {
 /// choice is only a test, and has at most one solution.
 fn choice(
     location: Location,
+    goal: Goal,
     enumerate: impl Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync + 'static,
 ) -> Action {
     Action::branch(location, move |m, next| {
-        if m.state.is_complete() {
+        if goal != Goal::Enabled && m.state.is_complete() {
             return Ok(enumerate(m, &|_| Ok(true))? && next(m)?);
         }
         enumerate(m, next)
@@ -187,7 +188,7 @@ impl<'s> Compiler<'s> {
             TermKind::Exists(binders, body) => {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.alternative(body, mode);
-                choice(location, move |m, next| bounds.any(m, |m| body.run(m, next)))
+                choice(location, mode.goal, move |m, next| bounds.any(m, |m| body.run(m, next)))
             }
             TermKind::ForAll(binders, body) => self.universal_action(t, binders, body, mode.inner()),
             TermKind::Case(arms, other) => {
@@ -226,7 +227,7 @@ impl<'s> Compiler<'s> {
             }
             Builtin::Or => {
                 let parts = operands.iter().map(|part| self.alternative(t.with(part), mode)).collect();
-                disjunction(location, parts)
+                disjunction(location, mode.goal, parts)
             }
             Builtin::If | Builtin::Implies => match self.value(operand(0)) {
                 Code::Constant(ValueId::TRUE) => self.action(operand(1), nested),
@@ -242,6 +243,7 @@ impl<'s> Compiler<'s> {
             Builtin::Unchanged => Action::Test(self.keep_unchanged(operand(0))),
             Builtin::ActionOrStutter => disjunction(
                 location,
+                mode.goal,
                 vec![self.alternative(operand(0), mode), Action::Test(self.keep_unchanged(operand(1)))],
             ),
             Builtin::ActionAndChange => {
@@ -364,8 +366,8 @@ impl<'s> Compiler<'s> {
     }
 }
 
-fn disjunction(location: Location, parts: Vec<Action>) -> Action {
-    choice(location, move |m, next| {
+fn disjunction(location: Location, goal: Goal, parts: Vec<Action>) -> Action {
+    choice(location, goal, move |m, next| {
         for part in &parts {
             m.work += 1;
             if part.run(m, next)? {

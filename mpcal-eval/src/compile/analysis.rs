@@ -62,6 +62,8 @@ pub(super) struct TermFacts {
 pub(super) struct Analysis {
     definitions: Vec<Summary>,
     is_recursive: Vec<bool>,
+    /// The definitions that replace the variables of an instance around an `ENABLED`. Each has an auxiliary variable.
+    pub(super) substitutions: Vec<DefinitionId>,
     /// The names that may be evaluated more than once each time that they are bound.
     reused: HashSet<LocalId>,
     /// The facts about terms, by their addresses.
@@ -105,11 +107,38 @@ fn callees(term: &Term, found: &mut Vec<usize>) {
     term.each_child(|child| callees(child, found));
 }
 
+/// Returns the operands of `term` that name the substituted variables of an `ENABLED`, `WF` or `SF`.
+pub(super) fn substitutions_of(term: &Term) -> impl Iterator<Item = DefinitionId> + '_ {
+    let operands = match &term.kind {
+        TermKind::Builtin(Builtin::Enabled, operands) => &operands[1..],
+        TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, operands) => &operands[2..],
+        _ => &[],
+    };
+    operands.iter().filter_map(|operand| if let TermKind::Call(id, _) = operand.kind { Some(id) } else { None })
+}
+
+fn substitutions(spec: &Spec) -> Vec<DefinitionId> {
+    let (mut found, mut stack) = (Vec::new(), spec.definitions.iter().map(|d| &d.body).collect::<Vec<_>>());
+    while let Some(term) = stack.pop() {
+        found.extend(substitutions_of(term));
+        term.each_child(|child| stack.push(child));
+    }
+    found.sort_unstable();
+    found.dedup();
+    found
+}
+
 impl Analysis {
     pub(super) fn new(spec: &Spec) -> Self {
         let count = spec.definitions.len();
         let (definitions, is_recursive) = (vec![Summary::default(); count], vec![false; count]);
-        let mut own = Self { definitions, is_recursive, reused: HashSet::default(), terms: HashMap::default() };
+        let mut own = Self {
+            definitions,
+            is_recursive,
+            substitutions: substitutions(spec),
+            reused: HashSet::default(),
+            terms: HashMap::default(),
+        };
         let (mut edges, mut callers) = (vec![Vec::new(); count], vec![Vec::new(); count]);
         for (at, definition) in spec.definitions.iter().enumerate() {
             callees(&definition.body, &mut edges[at]);
@@ -190,6 +219,9 @@ impl Analysis {
         let primed = |level| Summary { level, has_prime: true, ..node };
         parts.join(match &term.kind {
             TermKind::Variable(_) => Summary { level: Level::State, ..node },
+            TermKind::Call(id, _) if self.substitutions.binary_search(id).is_ok() => {
+                self.definition(*id).join(Summary { level: Level::State, ..node })
+            }
             TermKind::Call(id, _) => match self.definition(*id) {
                 // TLC evaluates a constant definition once, even if its value is random.
                 callee if callee.level == Level::Constant && spec.definitions[id.0 as usize].parameters.is_empty() => {

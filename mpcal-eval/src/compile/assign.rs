@@ -60,12 +60,14 @@ impl<'s> Compiler<'s> {
         }
         let (head, _) = self.with_cells(|own| own.head(t));
         let TermKind::Builtin(Builtin::Prime, operand) = &head.term.kind else { return None };
-        self.variable_of(head.with(&operand[0]))
+        self.in_new_epoch(true, |own| own.variable_of(head.with(&operand[0])))
     }
 
     /// Compiles the formula `t`, which equates `variable` with `value`.
     pub(super) fn assignment(&mut self, t: Scoped<'s>, variable: usize, value: Scoped<'s>, goal: Goal) -> Code {
-        let update = (goal != Goal::Initial).then(|| self.update_in_place(variable, value)).flatten();
+        let update = (goal != Goal::Initial && variable < self.spec.variables.len())
+            .then(|| self.update_in_place(variable, value))
+            .flatten();
         let value = self.value(value);
         Code::at(t.term.location, move |m| {
             if m.state.is_assigned(variable) {

@@ -165,7 +165,7 @@ impl<'s> Compiler<'s> {
             Builtin::Prime => self.primed(operand(0)),
             Builtin::Unchanged => self.unchanged(operand(0)),
             Builtin::Enabled => {
-                let code = self.enabled(operand(0), None);
+                let code = self.enabled(t, operand(0), None);
                 self.memoized(t, code)
             }
             Builtin::Compose => self.composition_holds(t),

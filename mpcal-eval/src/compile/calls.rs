@@ -144,13 +144,16 @@ impl<'s> Compiler<'s> {
             key.extend([identity.len()].into_iter().chain(identity));
         }
         key.push(if has_scope { self.scopes.epoch as usize } else { usize::MAX });
+        let (quantified, depth) = &self.scopes.quantified;
+        let is_primed = usize::from(self.scopes.prime_depth > *depth);
+        key.extend(quantified.iter().map(|id| 2 * id.0 as usize + is_primed));
         CallPlan { callee, key, arguments: plan }
     }
 
     /// Returns the variable that `t` stands for, if it is one.
     pub(super) fn variable_of(&mut self, t: Scoped<'s>) -> Option<usize> {
         let (head, _) = self.with_cells(|own| own.head(t));
-        let TermKind::Variable(variable) = head.term.kind else { return None };
+        let TermKind::Variable(variable) = head.term.kind else { return self.auxiliary_variable(head) };
         Some(variable)
     }
 

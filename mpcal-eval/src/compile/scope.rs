@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::analysis::{address, Level, Summary};
 use super::{share, Compiler};
 use crate::machine::{Code, ReadSet};
-use crate::spec::{Definition, LocalId, Term, TermKind};
+use crate::spec::{Definition, DefinitionId, LocalId, Term, TermKind};
 use crate::value::ValueId;
 
 /// The names that are visible at a term: one more than the index of the innermost entry, or 0 for none.
@@ -83,6 +83,8 @@ pub(super) struct Scopes<'s> {
     epoch_count: u32,
     /// The number of primes around the term that is being compiled.
     pub(super) prime_depth: u32,
+    /// The substitutions whose next values the innermost `ENABLED` quantifies over, and the prime depth of that `ENABLED`.
+    pub(super) quantified: (Vec<DefinitionId>, u32),
 }
 
 impl<'s> Scopes<'s> {
@@ -172,10 +174,17 @@ impl<'s> Compiler<'s> {
         self.scopes.bindings[index].1.insert(facts).clone()
     }
 
+    /// Returns the auxiliary variable that `t` stands for if `t` is a primed, substituted variable inside `ENABLED`.
+    pub(super) fn auxiliary_variable(&self, t: Scoped<'s>) -> Option<usize> {
+        let (TermKind::Call(id, _), (quantified, depth)) = (&t.term.kind, &self.scopes.quantified) else { return None };
+        let at = self.analysis.substitutions.binary_search(id).ok()?;
+        (self.scopes.prime_depth > *depth && quantified.contains(id)).then_some(self.spec.variables.len() + at)
+    }
+
     /// Returns the operator that `t` calls with its arguments, or `None` if `t` is not a call.
     pub(super) fn callee(&self, t: Scoped<'s>) -> Option<(Callee<'s>, &'s [Term])> {
         match &t.term.kind {
-            TermKind::Call(id, arguments) => {
+            TermKind::Call(id, arguments) if self.auxiliary_variable(t).is_none() => {
                 let definition = &self.spec.definitions[id.0 as usize];
                 Some((callee_of(definition, Scope::default(), self.analysis.is_recursive(*id)), arguments))
             }

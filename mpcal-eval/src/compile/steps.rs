@@ -1,6 +1,7 @@
 //! The operators that relate two states: primes, `UNCHANGED`, subscripted actions, `ENABLED` and composition.
 
 use super::action::{Action, Goal, Mode};
+use super::analysis::substitutions_of;
 use super::builtins::junction;
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT};
@@ -39,19 +40,28 @@ impl<'s> Compiler<'s> {
         Code::at(t.term.location, move |m| in_next_state(m, &code))
     }
 
-    /// Splits a subscript into its variables, and the tests that its other parts are unchanged.
-    fn split_subscript(&mut self, t: Scoped<'s>, variables: &mut Vec<usize>, tests: &mut Vec<Code>) {
+    /// Splits a subscript into its variables, and the tests that its other parts are unchanged. If `assigns` is `true`,
+    /// a test may assign an auxiliary variable.
+    fn split_subscript(&mut self, t: Scoped<'s>, assigns: bool, variables: &mut Vec<usize>, tests: &mut Vec<Code>) {
         // The cells of the unfolded calls belong to an epoch in which nothing is compiled, so they stay unused.
-        let (head, _) = self.in_new_epoch(false, |own| own.with_cells(|own| own.head(t)));
+        let (head, auxiliary) = self.in_new_epoch(true, |own| {
+            let (head, _) = own.with_cells(|own| own.head(t));
+            (head, own.auxiliary_variable(head))
+        });
         match &head.term.kind {
             TermKind::Variable(variable) => variables.push(*variable),
             TermKind::Builtin(Builtin::Tuple, parts) if self.count_term(head).is_ok() => {
-                parts.iter().for_each(|part| self.split_subscript(head.with(part), variables, tests));
+                parts.iter().for_each(|part| self.split_subscript(head.with(part), assigns, variables, tests));
             }
             _ => {
                 let (now, next) = (self.value(t), self.primed(t));
                 tests.push(Code::at(t.term.location, move |m| {
-                    let (now, next) = (now.run(m)?, next.run(m)?);
+                    let now = now.run(m)?;
+                    if let Some(variable) = auxiliary.filter(|variable| assigns && !m.state.is_assigned(*variable)) {
+                        m.write_node(variable, now)?;
+                        m.state.mark_assigned(variable / 64, 1 << (variable % 64));
+                    }
+                    let next = next.run(m)?;
                     m.equal(now, next).map(ValueId::boolean)
                 }));
             }
@@ -61,7 +71,7 @@ impl<'s> Compiler<'s> {
     /// Compiles `UNCHANGED t` as a test on a complete step.
     pub(super) fn unchanged(&mut self, t: Scoped<'s>) -> Code {
         let (mut variables, mut tests) = (Vec::new(), Vec::new());
-        self.split_subscript(t, &mut variables, &mut tests);
+        self.split_subscript(t, false, &mut variables, &mut tests);
         let variables = unchanged_variables(t.term.location, variables);
         if tests.is_empty() {
             return variables;
@@ -72,7 +82,7 @@ impl<'s> Compiler<'s> {
     /// Compiles `UNCHANGED t` as an action, which assigns the variables that have no next value yet.
     pub(super) fn keep_unchanged(&mut self, t: Scoped<'s>) -> Code {
         let (mut variables, mut tests) = (Vec::new(), Vec::new());
-        self.split_subscript(t, &mut variables, &mut tests);
+        self.split_subscript(t, true, &mut variables, &mut tests);
         let mut masks = vec![0_u64; self.spec.variables.len().div_ceil(64)];
         variables.iter().for_each(|variable| masks[variable / 64] |= 1 << (variable % 64));
         let assign = Code::new(move |m| {
@@ -108,11 +118,14 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    /// Compiles `ENABLED action`, or `ENABLED <<action>>_subscript`.
-    pub(super) fn enabled(&mut self, action: Scoped<'s>, subscript: Option<Scoped<'s>>) -> Code {
+    /// Compiles `ENABLED action`, or `ENABLED <<action>>_subscript`, for the `ENABLED` or fairness condition `t`.
+    pub(super) fn enabled(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Option<Scoped<'s>>) -> Code {
+        let quantified = (substitutions_of(t.term).collect(), self.scopes.prime_depth);
+        let outer = std::mem::replace(&mut self.scopes.quantified, quantified);
         let (code, changed) = self.in_new_epoch(false, |own| {
             (own.action(action, Mode::new(Goal::Enabled)), subscript.map(|subscript| own.changed(subscript)))
         });
+        self.scopes.quantified = outer;
         let changed = changed.unwrap_or(Code::Constant(ValueId::TRUE));
         Code::at(action.term.location, move |m| {
             m.work += 2;
@@ -168,8 +181,7 @@ fn successors_of(m: &mut Machine, state: &[ValueId], action: &Action) -> Eval<Ve
 /// `false` if a variable has another value already.
 fn adopt(state: &mut Registers, values: &[ValueId], unassigned: &[u64]) -> bool {
     let layout = state.layout.clone();
-    for variable in (0..layout.variables.len()).filter(|variable| unassigned[variable / 64] >> (variable % 64) & 1 == 0)
-    {
+    for variable in (0..layout.state_count).filter(|variable| unassigned[variable / 64] >> (variable % 64) & 1 == 0) {
         for slot in layout.nodes[variable].slots.clone().map(|slot| slot as usize) {
             let value = values[layout.components[slot] as usize];
             if !state.is_assigned(variable) {

@@ -246,7 +246,7 @@ impl<'s> Compiler<'s> {
 
     /// Translates the formula `t`, which is `WF_subscript(action)`, or `SF_subscript(action)` if `is_strong` is `true`.
     fn fairness(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>, is_strong: bool) -> Temporal {
-        let enabled = self.enabled(action, Some(subscript));
+        let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
         let disabled = Temporal::Predicate(self.add_predicate(t, enabled, false)).negated();
         let taken = self.in_new_epoch(false, |own| own.subscripted(action, subscript, false));

@@ -136,6 +136,8 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
             let entries = entries.collect();
             Ok(m.store.function_of_entries(entries))
         }
+        // TLC evaluates `\cdot` only if this property is set, and this evaluator always does.
+        "-Dtlc2.tool.impl.Tool.cdot" => Ok(m.store.string("true")),
         // A Java system property that is not set has its own name as its value.
         _ if name.starts_with("-D") => Ok(m.store.string(name)),
         _ => match number(name) {

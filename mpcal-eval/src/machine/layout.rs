@@ -51,28 +51,28 @@ pub(crate) struct Node {
 /// The nodes and slots of all variables. Node `n` is variable `n`.
 #[derive(Debug)]
 pub(crate) struct Layout {
+    /// The names of the state's variables, and then those of the auxiliary variables, which only `ENABLED` assigns.
     pub(crate) variables: Vec<Arc<str>>,
+    /// The number of the state's variables.
+    pub(crate) state_count: usize,
     pub(crate) nodes: Vec<Node>,
     pub(crate) slot_count: usize,
     /// The slot of each component of a state vector.
     pub(crate) slots: Vec<u32>,
-    /// The component of each slot, or `u32::MAX` for the slot of a split variable.
+    /// The component of each slot, or `u32::MAX` for the slot of a split or auxiliary variable.
     pub(crate) components: Vec<u32>,
     /// The node of each slot.
     pub(crate) leaves: Vec<u32>,
 }
 
 impl Layout {
-    pub(crate) fn unsplit(variables: Vec<Arc<str>>) -> Self {
-        let shapes = vec![Shape::Slot; variables.len()];
-        Self::new(variables, &shapes)
-    }
-
+    /// Lays out `variables`. The state's variables come first, and each has an entry in `shapes`.
     pub(crate) fn new(variables: Vec<Arc<str>>, shapes: &[Shape]) -> Self {
         let count = variables.len();
         let nodes = (0..count as u32).map(|slot| leaf(slot, None)).collect();
         let mut layout = Self {
             variables,
+            state_count: shapes.len(),
             nodes,
             slot_count: count,
             slots: Vec::new(),
@@ -83,11 +83,16 @@ impl Layout {
             layout.place(variable, shape);
         }
         layout.components = vec![u32::MAX; layout.slot_count];
-        for slot in (0..layout.slot_count).filter(|slot| *slot >= count || shapes[*slot] == Shape::Slot) {
+        for slot in (0..layout.slot_count).filter(|slot| *slot >= count || shapes.get(*slot) == Some(&Shape::Slot)) {
             layout.components[slot] = layout.slots.len() as u32;
             layout.slots.push(slot as u32);
         }
         layout
+    }
+
+    /// Returns the slots that can hold a value: all but those of split variables.
+    pub(crate) fn value_slots(&self) -> impl Iterator<Item = u32> + '_ {
+        self.slots.iter().copied().chain(self.state_count as u32..self.variables.len() as u32)
     }
 
     /// Allocates the slots and descendants of `node`.

@@ -343,8 +343,8 @@ impl Machine {
         if let Some(all) = self.memo.state_registers {
             return all;
         }
-        let slots = self.state.layout.slots.iter();
-        let now = slots.fold(ReadSet::EMPTY, |all, slot| all.union(ReadSet::of_slots(*slot..slot + 1)));
+        let slots = self.state.layout.value_slots();
+        let now = slots.fold(ReadSet::EMPTY, |all, slot| all.union(ReadSet::of_slots(slot..slot + 1)));
         let all = now.union(now.on_side(NEXT));
         self.memo.state_registers = Some(all);
         self.memo.factors = (0..self.state.values.len() as u64).map(factor).collect();
@@ -360,7 +360,7 @@ impl Machine {
             return *id;
         }
         let Some(id) = u16::try_from(key_sets.len()).ok().filter(|id| *id != UNSEEN) else { return 1 };
-        let all = self.state.layout.slots.iter().flat_map(|slot| [2 * slot, 2 * slot + 1]);
+        let all = self.state.layout.value_slots().flat_map(|slot| [2 * slot, 2 * slot + 1]);
         let registers: Box<[u32]> = all.filter(|register| reads.contains(*register as usize)).collect();
         let reads_next = registers.iter().any(|register| *register as usize % 2 == NEXT);
         key_sets.push(KeySet { reads, registers, salt: factor((2 << 40) + u64::from(id)), reads_next });

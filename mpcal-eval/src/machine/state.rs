@@ -71,6 +71,8 @@ pub(crate) struct Registers {
     pub(crate) reads: ReadSet,
     /// One bit for each variable that has no value yet in the next state.
     pub(crate) unassigned: Vec<u64>,
+    /// One bit for each variable that a step must assign.
+    required: Vec<u64>,
     /// The slots of the next state that have been written, each once.
     pub(crate) trail: Vec<u32>,
     is_written: Vec<bool>,
@@ -97,14 +99,18 @@ pub(crate) struct Mark {
 impl Registers {
     pub(crate) fn new(layout: Arc<Layout>) -> Self {
         let count = layout.variables.len();
-        let unassigned = (0..count.div_ceil(64)).map(|at| u64::MAX >> (64 - (count - at * 64).min(64))).collect();
-        let is_place = |register: usize| layout.components[register / 2] == u32::MAX;
+        let first = |set: usize| {
+            let word = |at: usize| u64::MAX.checked_shr(64 - set.saturating_sub(at * 64).min(64) as u32).unwrap_or(0);
+            (0..count.div_ceil(64)).map(word).collect()
+        };
+        let is_place = |register: usize| register / 2 < count && layout.nodes[register / 2].child_count > 0;
         let value = |register| if is_place(register) { ValueId::place(register) } else { ValueId::NONE };
         Self {
             values: (0..2 * layout.slot_count).map(value).collect(),
             side: NOW,
             reads: ReadSet::EMPTY,
-            unassigned,
+            unassigned: first(count),
+            required: first(layout.state_count),
             trail: Vec::new(),
             is_written: vec![false; layout.slot_count],
             assignments: Vec::new(),
@@ -140,7 +146,7 @@ impl Registers {
 
     #[inline(always)]
     pub(crate) fn is_complete(&self) -> bool {
-        self.unassigned.iter().all(|word| *word == 0)
+        self.unassigned.iter().zip(&self.required).all(|(word, required)| word & required == 0)
     }
 
     /// Marks as assigned the variables in the mask `variables`, which belongs to word `word` of `unassigned`.
@@ -191,19 +197,16 @@ impl Registers {
         registers.as_chunks().0.iter().all(|[now, next]| now == next)
     }
 
-    /// Returns the registers of a step from the state that is being read, in which nothing is assigned.
-    fn fork(&self) -> Self {
-        let mut fork = Self::new(self.layout.clone());
-        for slot in self.layout.slots.iter().map(|slot| *slot as usize) {
-            let is_set = self.side == NOW || self.is_assigned(self.variable_of(slot));
-            fork.load(slot, if is_set { self.values[2 * slot + self.side] } else { ValueId::NONE });
+    /// Makes `fork` a step from the state that is being read, in which nothing is assigned.
+    fn fork_into(&self, fork: &mut Self) {
+        fork.rewind();
+        fork.reads = ReadSet::EMPTY;
+        for (variable, node) in self.layout.nodes[..self.layout.state_count].iter().enumerate() {
+            let is_set = self.side == NOW || self.is_assigned(variable);
+            for slot in node.slots.clone().map(|slot| slot as usize) {
+                fork.load(slot, if is_set { self.values[2 * slot + self.side] } else { ValueId::NONE });
+            }
         }
-        fork
-    }
-
-    fn variable_of(&self, slot: usize) -> usize {
-        let owns = |variable: &usize| self.layout.nodes[*variable].slots.contains(&(slot as u32));
-        (0..self.layout.variables.len()).find(owns).expect("every slot of a state belongs to a variable")
     }
 }
 
@@ -424,10 +427,14 @@ impl Machine {
             self.state.label = label;
             (result, self.state.reads)
         } else {
-            let fork = self.state.fork();
+            let spare = self.spare_states.pop().filter(|spare| Arc::ptr_eq(&spare.layout, &self.state.layout));
+            let mut fork = spare.unwrap_or_else(|| Registers::new(self.state.layout.clone()));
+            self.state.fork_into(&mut fork);
             let saved = std::mem::replace(&mut self.state, fork);
             let result = work(self);
-            (result, std::mem::replace(&mut self.state, saved).reads)
+            let reads = self.state.reads;
+            self.spare_states.push(std::mem::replace(&mut self.state, saved));
+            (result, reads)
         };
         self.state.reads = outer.union(reads.on_side(side));
         result

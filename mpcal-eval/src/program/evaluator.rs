@@ -63,7 +63,10 @@ fn export(m: &mut Machine, value: ValueId) -> Eval<u32> {
 /// Records that the formula called `name` has left a variable without a value.
 #[cold]
 fn incomplete(m: &mut Machine, name: &str, prime: &str) -> Failed {
-    let missing = m.state.layout.variables.iter().enumerate().filter(|(at, _)| !m.state.is_assigned(*at));
+    let missing = m.state.layout.variables[..m.state.layout.state_count]
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| !m.state.is_assigned(*at));
     let missing: Vec<_> = missing.map(|(_, variable)| format!("`{variable}{prime}`")).collect();
     m.fail(format!("{name} gives no value to {}", missing.join(", ")))
 }
@@ -296,7 +299,8 @@ impl Evaluator {
 
     /// Returns the name and value of each variable in the current state.
     pub fn variables(&mut self) -> Vec<(Arc<str>, Value)> {
-        let names = self.machine.state.layout.variables.clone();
+        let layout = &self.machine.state.layout;
+        let names = layout.variables[..layout.state_count].to_vec();
         let value = |m: &mut Machine, at| {
             m.variable(at).and_then(|value| m.resolve(value)).map(|value| m.store.to_value(value))
         };

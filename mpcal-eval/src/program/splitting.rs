@@ -34,10 +34,10 @@ pub(super) fn choose_layout(machine: &mut Machine, initial: &Action, depths: &[u
     });
     (machine.state.side, machine.is_replaying) = (NOW, false);
     let (first, mut shapes) = (first.into_inner(), vec![Shape::Slot; depths.len()]);
-    let mut slot_count = depths.len();
+    let mut slot_count = machine.state.layout.variables.len();
     let added = |shape: &Shape| if *shape == Shape::Slot { 0 } else { shape.slot_count() };
     for depth in 1..=MAX_DEPTH {
-        let wanted = (0..first.len()).filter(|variable| depths[*variable] >= depth);
+        let wanted = (0..first.len().min(depths.len())).filter(|variable| depths[*variable] >= depth);
         let mut deeper: Vec<_> =
             wanted.map(|at| (at, shape_of(&machine.store, first[at], depth, permutations))).collect();
         deeper.sort_by_key(|(_, shape)| shape.slot_count());

@@ -123,12 +123,38 @@ impl<'p> Instantiator<'p> {
             TermKind::Builtin(builtin @ (Builtin::And | Builtin::Or), operands) => {
                 junction(*builtin, self.terms(operands, context))
             }
+            TermKind::Builtin(
+                builtin @ (Builtin::Enabled | Builtin::WeakFairness | Builtin::StrongFairness),
+                operands,
+            ) => {
+                let mut operands = self.terms(operands, context);
+                operands.extend(self.substituted_variables(context).into_iter().map(|kind| Term { kind, location }));
+                TermKind::Builtin(*builtin, operands)
+            }
             TermKind::Builtin(builtin, operands) => TermKind::Builtin(*builtin, self.terms(operands, context)),
             TermKind::Local(id, arguments) => TermKind::Local(*id, self.terms(arguments, context)),
             TermKind::Let(definitions, body) if definitions.is_empty() => return self.term(body, context),
             _ => self.form(term, context),
         };
         Term { kind, location }
+    }
+
+    /// Returns a call without arguments of each definition that stands for a variable in `context`.
+    fn substituted_variables(&mut self, mut context: ContextId) -> Vec<TermKind> {
+        let (program, mut calls) = (self.program, Vec::new());
+        while let Some((parent, instance)) = self.contexts[context].last {
+            let all = program.instances[instance].substitutions.iter().map(|(entity, _)| *entity);
+            for entity in all.filter(|entity| matches!(program.entity(*entity).kind, EntityKind::Variable)) {
+                let call = self.declaration(entity, Use { context, leading: Vec::new(), arguments: Vec::new() });
+                calls.extend(if let TermKind::Call(id, _) = call {
+                    Some(TermKind::Call(id, Vec::new()))
+                } else {
+                    None
+                });
+            }
+            context = parent;
+        }
+        calls
     }
 
     /// Copies a term that is not an operator application.
@@ -251,9 +277,13 @@ impl<'p> Instantiator<'p> {
                 self.leave(&mut call, parent);
                 continue;
             };
+            // `ENABLED` must recognize an expression that replaces a variable, so that expression keeps its definition.
+            let is_variable = |entity| matches!(program.entity(entity).kind, EntityKind::Variable);
             let (names, body): (&[LocalId], _) = match &replacement.kind {
-                TermKind::Literal(_) => return replacement.kind.clone(),
-                TermKind::Call(outer, arguments) if arguments.is_empty() => {
+                TermKind::Literal(_) if !is_variable(entity) => return replacement.kind.clone(),
+                TermKind::Call(outer, arguments)
+                    if arguments.is_empty() && is_variable(*outer) >= is_variable(entity) =>
+                {
                     self.leave(&mut call, parent);
                     return self.reference(*outer, call);
                 }
