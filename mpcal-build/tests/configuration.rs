@@ -318,6 +318,12 @@ fn a_specification_can_print_and_read_files_but_needs_a_flag_for_commands() {
 }
 
 #[test]
+fn an_endless_list_of_initial_states_is_an_error() {
+    let model = "---- MODULE M ----\nEXTENDS Naturals\n(* --mpcal M { variables x \\in [1..20 -> 1..20]; { a: skip } } *)\n====";
+    Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "too large to enumerate");
+}
+
+#[test]
 fn the_translation_is_checked_only_if_the_model_needs_it() {
     let project = |invariant: &str| {
         let model = format!(

@@ -46,8 +46,13 @@ const LIMITS: [&str; 9] = [
 ];
 
 impl Refusal {
-    /// Returns the refusal if `message`, an error of the archetype engine, names one of its limits.
+    /// Returns the refusal if `message`, an error of the archetype engine before its search, names one of its limits.
     pub(super) fn of_error(message: &str) -> Option<Self> {
+        // The plain engine would list such a set of initial states until memory or disk space ran out.
+        Self::of_message(message).filter(|_| !counts_beyond_64_bits(message))
+    }
+
+    fn of_message(message: &str) -> Option<Self> {
         let reason = message.trim_start_matches("error: ").replace("; check it with `mpcal-build tlc`", "");
         LIMITS.iter().any(|limit| reason.contains(limit)).then_some(Self { reason, has_searched: false })
     }
@@ -56,10 +61,19 @@ impl Refusal {
     pub(super) fn of_failure(failure: &Failure) -> Option<Self> {
         let refusal = match failure {
             Failure::Invariant(_) | Failure::Property(..) => None,
-            Failure::Step(_) | Failure::Evaluation(..) => Self::of_error(&failure.to_string()),
+            Failure::Step(_) | Failure::Evaluation(..) => Self::of_message(&failure.to_string()),
         };
         refusal.map(|refusal| Self { has_searched: true, ..refusal })
     }
+}
+
+/// Returns `true` if `message` gives the size of a set as a power, as in `20^20`, that does not fit in 64 bits.
+fn counts_beyond_64_bits(message: &str) -> bool {
+    let power = |word: &str| {
+        let (base, exponent) = word.split_once('^')?;
+        Some((base.parse::<u64>().ok()?, exponent.parse::<u32>().ok()?))
+    };
+    message.split(' ').filter_map(power).any(|(base, exponent)| base.checked_pow(exponent).is_none())
 }
 
 /// Compiles `file`, prints its diagnostics, and calls the engine that can check it, on a large stack.
@@ -128,7 +142,7 @@ fn take_refusals(
     let is_refusal = |d: &Diagnostic| {
         let is_requested = d.code == "multiple-writes" || config.deny.iter().any(|code| code == d.code);
         // The archetype engine does not know the names that the translation defines, such as `Next`.
-        let looks_like_limit = d.code == "unknown-name" || Refusal::of_error(&d.message).is_some();
+        let looks_like_limit = d.code == "unknown-name" || Refusal::of_message(&d.message).is_some();
         let is_limit = !spec.has_errors() || (looks_like_limit && !is_shared(d));
         // These errors warn of an entry that has no effect, in TLC as in the plain engine.
         let is_pitfall = [&d.message, &d.primary.text].iter().any(|text| text.contains("TLC would"));

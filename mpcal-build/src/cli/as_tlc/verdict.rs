@@ -98,8 +98,10 @@ impl Outcome<'_> {
         let (code, text, status) = match (failure, states) {
             (None, _) => (Code::Deadlock, "Deadlock reached.".to_owned(), Status::Deadlock),
             (Some(failure), _) if Specification::is_failed_assertion(failure) => {
+                let message = failure.to_string();
+                let argument = message.split_once("assertion failed: ").map_or(&*message, |(_, argument)| argument);
                 let text =
-                    format!("The first argument of Assert evaluated to FALSE; the second argument was:\n{failure}");
+                    format!("The first argument of Assert evaluated to FALSE; the second argument was:\n{argument}");
                 (Code::AssertionFailed, text, Status::Assertion)
             }
             (Some(Failure::Invariant(name)), [initial]) => {
