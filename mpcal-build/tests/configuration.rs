@@ -113,16 +113,16 @@ fn verify_rejects_the_overrides_that_tlc_rejects() {
 }
 
 #[test]
-fn tlc_only_features_fail_verify_but_not_check() {
-    for (entries, message) in [
-        ("_POSSIBLE Inv", "`_POSSIBLE` is not supported"),
-        ("INVARIANT Inv POSTCONDITIONS Inv", "`POSTCONDITIONS` is not supported"),
-        ("_PERIODIC Inv", "`_PERIODIC` is not supported"),
-        ("I!Total <- Five", "overriding `I!Total` is not supported"),
-        ("Inv <- [M]Five INVARIANT Inv", "both checked and overridden"),
+fn entries_that_need_the_translation_pass_check() {
+    for (entries, code, message) in [
+        ("_POSSIBLE Inv", 0, "checked: Inv"),
+        ("POSTCONDITIONS Inv", 1, "Inv has no value"),
+        ("_PERIODIC Inv", 0, "`_PERIODIC` has no effect"),
+        ("I!Total <- Five", 0, " 4 distinct"),
+        ("Inv <- [M]Five INVARIANT Inv", 1, "both checked and overridden"),
     ] {
         let project = project("N", entries);
-        project.expect("verify M.tla", 1, message);
+        project.expect("verify M.tla", code, message);
         project.expect("check M.tla", 0, "");
     }
 }
@@ -266,7 +266,7 @@ Next == \E n \in 1..2 : Add(n)
 
 #[test]
 fn every_command_accepts_a_plain_specification() {
-    let project = plain("Small == x < 4", "INVARIANT Small");
+    let project = plain("Small == x < 4", "INIT Init NEXT Next INVARIANT Small");
     for (command, code, part) in [
         ("check", 0, ""),
         ("verify", 0, "9 states generated, 4 distinct, depth 3"),
@@ -288,6 +288,8 @@ fn every_command_accepts_a_plain_specification() {
     let violated = plain("Small == x < 2", "INIT Init NEXT Next INVARIANT Small");
     violated.expect("verify --itf trace.json S.tla", 1, "2: Add(2)\n    x = 2\n");
     assert!(std::fs::read_to_string(violated.path("trace.json")).unwrap().contains(r#""step": "Add(2)""#));
+    std::fs::remove_file(violated.path("S.cfg")).unwrap();
+    violated.expect("verify S.tla", 0, "9 states generated, 4 distinct");
     plain("Small == y < 2", "").expect("check S.tla", 1, "unknown-name");
 }
 
@@ -341,5 +343,16 @@ fn the_translation_is_checked_only_if_the_model_needs_it() {
     for invariant in ["x < Limit", "ENABLED Next /\\ x < Limit"] {
         let output = project(invariant).expect("verify M.tla", 1, "there is no `Limit`");
         assert_eq!(output.matches("error[").count(), 1, "{output}");
+    }
+}
+
+#[test]
+fn line_numbers_do_not_count_a_translation_that_was_made_in_memory() {
+    for (invariant, part) in [("missing", "--> A.tla:4:8\n"), ("<<TRUE>>[x]", "A.tla:4:8: ")] {
+        let module = format!(
+            "---- MODULE A ----\nEXTENDS Naturals\n(* --algorithm A {{ variables x = 0; {{ a: x := 1 }} }} *)\n\
+             Inv == {invariant}\n===="
+        );
+        Project::new(&[("A.tla", &module), ("A.cfg", "INVARIANT Inv")]).expect("verify A.tla", 1, part);
     }
 }

@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock};
 use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span};
-use mpcal_compiler::{Sources, SpecCompilation, SpecOptions, MAX_BYTES};
+use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
 
 use crate::settings::Settings;
 use crate::uri;
@@ -150,20 +150,6 @@ impl Snapshot {
         }
         let open = self.buffers.get(path).map(|(uri, _)| uri.clone());
         open.or_else(|| path.is_absolute().then(|| uri::from_path(path)))
-    }
-
-    /// Returns `true` if `span` has the same position in the editor as in `sources`. It does not if a TLA+ translation
-    /// was inserted before it for the compilation.
-    pub(crate) fn keeps_position(&self, sources: &Sources, span: Span) -> bool {
-        let file = sources.file(span);
-        if !mentions_mpcal_block(file) && !has_plain_algorithm(file) {
-            return true;
-        }
-        let before = &file.text[..file.range(span).end];
-        if file.path == self.source.path {
-            return self.source.text.starts_with(before);
-        }
-        read(&self.buffers, Path::new(&file.path)).ok().flatten().is_some_and(|own| own.text.starts_with(before))
     }
 
     /// Loads the module `name` from the document's directory or, failing that, from the include directories.

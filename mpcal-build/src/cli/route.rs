@@ -180,33 +180,23 @@ pub(super) fn show_new(spec: &SpecCompilation, shown: &[Diagnostic], format: Mes
     Ok(())
 }
 
-/// Compiles a plain specification for a search. If there is something to check but the configuration names no
-/// behaviour, the behaviour is `Spec`, or else `Init` and `Next`.
+/// Compiles a plain specification for a search. If it has variables but no configuration, its behaviour is `Spec`, or
+/// else `Init` and `Next`.
 fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &Config) -> SpecCompilation {
-    let empty = Source::new(Path::new(&source.path).with_extension("cfg").display().to_string(), "");
-    let given = configuration.unwrap_or(&empty);
     let compile = |configuration| config.spec_compilation(source.clone(), Some(configuration), false);
-    let first = compile(given.clone());
-    let lacks_behaviour = first.spec().is_some_and(|spec| {
-        let has_properties = !spec.invariants.is_empty() || !spec.properties.is_empty();
-        spec.behaviour.is_none() && !spec.variables.is_empty() && (configuration.is_none() || has_properties)
-    });
-    if !lacks_behaviour {
-        return first;
+    if let Some(configuration) = configuration {
+        return compile(configuration.clone());
     }
-    let by_spec = compile(append(given, "SPECIFICATION Spec"));
+    let compile = |entries| compile(Source::new("the default configuration", entries));
+    let bare = compile("");
+    if !bare.spec().is_some_and(|spec| spec.behaviour.is_none() && !spec.variables.is_empty()) {
+        return bare;
+    }
+    let by_spec = compile("SPECIFICATION Spec");
     if !by_spec.has_errors() {
         return by_spec;
     }
-    Some(compile(append(given, "INIT Init NEXT Next"))).filter(|by_next| !by_next.has_errors()).unwrap_or(by_spec)
-}
-
-/// Returns a configuration with one more entry at its end.
-fn append(configuration: &Source, entry: &str) -> Source {
-    Source::new(
-        configuration.path.clone(),
-        format!("{}\n{entry} \\* added by default\n", configuration.text.trim_end()),
-    )
+    Some(compile("INIT Init NEXT Next")).filter(|by_next| !by_next.has_errors()).unwrap_or(by_spec)
 }
 
 /// Returns `source` if it holds its own configuration, after a line `---- CONFIG Name ----`.

@@ -1,9 +1,11 @@
 //! Rendering of diagnostics as text in the style of rustc. This is the only module that uses `annotate-snippets`.
 
-use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
+use std::ops::Range;
+
+use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Renderer, Snippet};
 
 use crate::base::diagnostic::{Diagnostic, Severity};
-use crate::base::source::Sources;
+use crate::base::source::{SourcePart, Sources, Span};
 
 /// Renders diagnostics with excerpts of the source. If `styled` is `true`, the text includes ANSI colours.
 #[must_use]
@@ -19,24 +21,36 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
     };
-    let source = sources.file(d.primary.span);
-    let mut snippet = Snippet::source(&source.text[..]).path(&source.path[..]).fold(true);
-    let primary = AnnotationKind::Primary.span(source.range(d.primary.span));
-    snippet = snippet.annotation(if d.primary.text.is_empty() { primary } else { primary.label(&d.primary.text[..]) });
-    let (here, elsewhere): (Vec<_>, Vec<_>) =
-        d.further.iter().partition(|a| std::ptr::eq(sources.file(a.span), source));
+    let primary = AnnotationKind::Primary.span(range(sources, d.primary.span));
+    let primary = if d.primary.text.is_empty() { primary } else { primary.label(&d.primary.text[..]) };
+    let mut main = snippet(sources, d.primary.span).annotation(primary);
+    let place = |span: Span| (std::ptr::from_ref(sources.file(span)), sources.file(span).part(span.start));
+    let (here, elsewhere): (Vec<_>, Vec<_>) = d.further.iter().partition(|a| place(a.span) == place(d.primary.span));
     for a in here {
-        snippet = snippet.annotation(AnnotationKind::Context.span(source.range(a.span)).label(&a.text[..]));
+        main = main.annotation(AnnotationKind::Context.span(range(sources, a.span)).label(&a.text[..]));
     }
-    let mut group: Group<'_> = level.primary_title(&d.message[..]).id(d.code).element(snippet);
+    let mut group: Group<'_> = level.primary_title(&d.message[..]).id(d.code).element(main);
     for a in elsewhere {
-        let source = sources.file(a.span);
-        let snippet = Snippet::source(&source.text[..]).path(&source.path[..]).fold(true);
-        let annotation = AnnotationKind::Context.span(source.range(a.span)).label(&a.text[..]);
-        group = group.element(snippet.annotation(annotation));
+        let annotation = AnnotationKind::Context.span(range(sources, a.span)).label(&a.text[..]);
+        group = group.element(snippet(sources, a.span).annotation(annotation));
     }
     if let Some(help) = &d.help {
         group = group.element(Level::HELP.message(&help[..]));
     }
     renderer.render(&[group]).to_string()
+}
+
+/// Returns the part of a file in which `span` starts, with the line numbers of the user's file.
+fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
+    let source = sources.file(span);
+    let SourcePart { bytes, first_line } = source.part(span.start);
+    let path = if first_line.is_some() { source.path.clone() } else { format!("the translation of {}", source.path) };
+    Snippet::source(&source.text[bytes]).line_start(first_line.unwrap_or(1)).path(path).fold(true)
+}
+
+/// Returns the bytes of `span` within its [`snippet`].
+fn range(sources: &Sources, span: Span) -> Range<usize> {
+    let source = sources.file(span);
+    let (part, range) = (source.part(span.start).bytes, source.range(span));
+    range.start - part.start..range.end.min(part.end) - part.start
 }

@@ -57,6 +57,24 @@ pub struct Source {
     original: Option<Arc<[u8]>>,
     /// The offsets in `text` of the characters that were decoded as Windows-1252.
     legacy: Vec<usize>,
+    /// The lines of `text` that are not in the user's file, such as a translation that was made in memory.
+    generated: Option<GeneratedLines>,
+}
+
+/// A run of generated lines that replaces some lines of a file. Lines are counted from 0.
+#[derive(Clone, Copy, Debug)]
+struct GeneratedLines {
+    first: usize,
+    count: usize,
+    replaced_count: usize,
+}
+
+/// A run of whole lines of a source that are all generated, or all in the user's file.
+#[derive(PartialEq, Eq)]
+pub(crate) struct SourcePart {
+    pub(crate) bytes: Range<usize>,
+    /// The number of the first line in the user's file, counted from 1, or `None` if the lines are generated.
+    pub(crate) first_line: Option<usize>,
 }
 
 impl Source {
@@ -66,7 +84,7 @@ impl Source {
     pub(crate) fn from_text(path: String, text: String, keeps_returns: fn(&Self) -> bool) -> Self {
         let ends = text.match_indices(['\n', '\r']).map(|(at, _)| at).filter(|at| !text[*at..].starts_with("\r\n"));
         let line_starts = std::iter::once(0).chain(ends.map(|at| at as u32 + 1)).collect();
-        let source = Self { path, text, base: 0, line_starts, original: None, legacy: Vec::new() };
+        let source = Self { path, text, base: 0, line_starts, original: None, legacy: Vec::new(), generated: None };
         match encoding::replace_lone_returns(&source.text) {
             Some(text) if !keeps_returns(&source) => {
                 Self { text, original: Some(source.text.into_bytes().into()), ..source }
@@ -174,7 +192,57 @@ impl Source {
     /// Returns the number of the line that contains the position `at`, counted from 1.
     #[must_use]
     pub fn line(&self, at: u32) -> usize {
-        self.line_starts.partition_point(|s| *s + self.base <= at).max(1)
+        self.line_and_prefix(at).0 + 1
+    }
+
+    /// Returns the line of a position in the user's file, counted from 0, and the text of that line before the
+    /// position. A position in generated text maps to the start of the line at which that text was inserted.
+    fn line_and_prefix(&self, at: u32) -> (usize, &str) {
+        let line = self.line_index(at);
+        let end = self.range(Span { start: at, end: at }).start;
+        let before = &self.text[(self.line_starts[line] as usize).min(end)..end];
+        match self.generated {
+            Some(GeneratedLines { first, count, replaced_count }) if line >= first + count => {
+                (line - count + replaced_count, before)
+            }
+            Some(GeneratedLines { first, .. }) if line >= first => (first, ""),
+            Some(_) | None => (line, before),
+        }
+    }
+
+    /// Returns the line of `text` that has a position, counted from 0.
+    fn line_index(&self, at: u32) -> usize {
+        self.line_starts.partition_point(|s| *s + self.base <= at).saturating_sub(1)
+    }
+
+    /// Returns the part of the text that has a position.
+    pub(crate) fn part(&self, at: u32) -> SourcePart {
+        let start = |line: usize| self.line_starts.get(line).map_or(self.text.len(), |start| *start as usize);
+        let (line, end) = (self.line_index(at), self.text.len());
+        let (bytes, first_line) = match self.generated {
+            None => (0..end, Some(1)),
+            Some(GeneratedLines { first, .. }) if line < first => (0..start(first), Some(1)),
+            Some(GeneratedLines { first, count, .. }) if line < first + count => {
+                (start(first)..start(first + count), None)
+            }
+            Some(GeneratedLines { first, count, replaced_count }) => {
+                (start(first + count)..end, Some(first + replaced_count + 1))
+            }
+        };
+        SourcePart { bytes, first_line }
+    }
+
+    /// Records that this text was generated from `original`, so that positions are reported with the line numbers of
+    /// `original`. Everything between the first and the last line that differ counts as generated.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn generated_from(mut self, original: &Self) -> Self {
+        let (new, old): (Vec<_>, Vec<_>) = (self.text.lines().collect(), original.text.lines().collect());
+        let first = new.iter().zip(&old).take_while(|(new, old)| new == old).count();
+        let (new, old) = (&new[first..], &old[first..]);
+        let shared = new.iter().rev().zip(old.iter().rev()).take_while(|(new, old)| new == old).count();
+        let generated = GeneratedLines { first, count: new.len() - shared, replaced_count: old.len() - shared };
+        self.generated = (new != old).then_some(generated);
+        self
     }
 
     /// Returns the last component of the file's path.
@@ -186,20 +254,16 @@ impl Source {
     /// Returns the line and column of a position, both counted from 1. The column counts characters.
     #[must_use]
     pub fn line_column(&self, at: u32) -> (usize, usize) {
-        let line = self.line(at);
-        let start = self.line_starts[line - 1] as usize;
-        let end = self.range(Span { start: at, end: at }).start;
-        (line, self.text[start.min(end)..end].chars().count() + 1)
+        let (line, before) = self.line_and_prefix(at);
+        (line + 1, before.chars().count() + 1)
     }
 
     /// Returns the line and column of a position as the Language Server Protocol counts them: from 0, in UTF-16 code
     /// units.
     #[must_use]
     pub fn utf16(&self, at: u32) -> (usize, usize) {
-        let line = self.line(at) - 1;
-        let start = self.line_starts[line] as usize;
-        let end = self.range(Span { start: at, end: at }).start;
-        (line, self.text[start.min(end)..end].encode_utf16().count())
+        let (line, before) = self.line_and_prefix(at);
+        (line, before.encode_utf16().count())
     }
 
     /// Converts a line and a column in UTF-16 code units, both counted from 0, to a position.

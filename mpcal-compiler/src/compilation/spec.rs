@@ -173,7 +173,8 @@ impl Translator<'_> {
         let compilation = Compilation::with_reader(source.clone(), self.reader, options);
         if let (Some(text), Some(definitions)) = (compilation.rewritten_tla(), compilation.tla()) {
             let needs_tlc = ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used));
-            return Translated { source: Source::new(source.path, text), has_algorithm, needs_tlc };
+            let source = Source::new(source.path.clone(), text).generated_from(&source);
+            return Translated { source, has_algorithm, needs_tlc };
         }
         // A block without processes has no translation, but the rest of its module can still be used.
         let is_fatal = |d: &Diagnostic| d.severity == Severity::Error && !matches!(d.code, "no-process" | "no-block");

@@ -42,9 +42,7 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
         add(snapshot.compilation().sources(), snapshot.compilation().diagnostics());
     }
     if let Some(specification) = snapshot.specification() {
-        let (sources, mut diagnostics) = (specification.sources(), specification.diagnostics());
-        diagnostics.retain(|d| snapshot.keeps_position(sources, d.primary.span));
-        add(sources, diagnostics);
+        add(specification.sources(), specification.diagnostics());
     }
     (!snapshot.is_outdated()).then_some(files)
 }

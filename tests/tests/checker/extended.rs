@@ -87,24 +87,24 @@ fn one_model_refines_the_translation_of_another(tools: Option<&Tools>) {
 mpcal_tests::test_with_tlc!(one_model_refines_the_translation_of_another);
 
 #[test]
-fn an_instance_that_would_be_misread_is_reported() {
-    for (old, new, expected) in [
-        ("rung <- rung", "rung <- rung + 1", "only constants of the model can be substituted"),
-        ("rung <- rung", "Top <- Top + 1", "also defined here, or set"),
-        ("rung <- rung", "Climbers <- Climbers \\cup {3}", "also defined here, or set"),
-        ("<<rung, pc,", "<<rung,", "is not supported"),
-        ("Top == 6", "Top == 6 defaultInitValue == 0", "has to stay a model value"),
-        ("Top == 6", "Top(n) == 6", "the constant takes"),
-        ("Climbers = {1}", "Climbers = {1} Ground = 1", "TLC would ignore"),
-        ("rung # 1", "rung = 9", "no initial state"),
-        ("rung # 1", "<>(rung = 1)", "is not supported"),
+fn an_instance_that_would_be_misread_is_translated_or_reported() {
+    for (old, new, expected_code, expected) in [
+        ("rung <- rung", "rung <- rung + 1", 1, "`rung` is used before the initial predicate gives it a value"),
+        ("rung <- rung", "Top <- Top + 1", 0, " 8 distinct"),
+        ("rung <- rung", "Climbers <- Climbers \\cup {3}", 0, " 19 distinct"),
+        ("<<rung, pc,", "<<rung,", 0, " 7 distinct"),
+        ("Top == 6", "Top == 6 defaultInitValue == 0", 0, " 7 distinct"),
+        ("Top == 6", "Top(n) == 6", 1, "the constant takes"),
+        ("Climbers = {1}", "Climbers = {1} Ground = 1", 1, "TLC would ignore"),
+        ("rung # 1", "rung = 9", 1, "no initial state"),
+        ("rung # 1", "<>(rung = 1)", 0, " 13 distinct"),
     ] {
         let directory = copy_of_models(&fixtures("extended"));
         fs::write(directory.path().join("Tall.cfg"), "CONSTANT Climbers = {1} SPECIFICATION Even")
             .expect("the file can be written");
         ["Tall.tla", "Tall.cfg"].iter().for_each(|file| replace(&directory.path().join(file), old, new));
         let (code, output) = mpcal(directory.path(), "verify Tall.tla");
-        assert!(code == Some(1) && output.contains(expected), "{new}: {output}");
+        assert!(code == Some(expected_code) && output.contains(expected), "{new}: {output}");
     }
 }
 
@@ -113,9 +113,9 @@ fn an_instance_that_would_be_misread_is_reported() {
 fn a_root_module_that_would_be_misread_is_reported() {
     for (units, expected) in [
         ("\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nP == TRUE", "error[no-block]"),
-        ("VARIABLE y\nP == TRUE", "`y` is not a variable of the model"),
+        ("VARIABLE y\nP == TRUE", "gives no value to `y`"),
         ("I == INSTANCE translated\nP == I!HasFirst", "P is violated"),
-        ("I == INSTANCE leap WITH Reach <- 1\nP == I!Spec", "its translation is missing"),
+        ("I == INSTANCE leap WITH Reach <- 1\nP == I!Spec", "there is no substitution for `height`"),
         ("Q == LET I == INSTANCE translated WITH x <- x + 5 IN I!Small\nP == []Q", "P is violated"),
         ("I == INSTANCE bounds WITH y <- 1\nP == TRUE", "module `bounds` declares no `y`"),
         ("Given == <>(x = 3)\nP == Given", "P is violated"),

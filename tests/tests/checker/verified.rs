@@ -219,10 +219,10 @@ fn properties_of_every_form_match_tlc(tools: Option<&Tools>) {
 }
 mpcal_tests::test_with_tlc!(properties_of_every_form_match_tlc);
 
-/// A specification, property or configuration that `verify` cannot check as TLC does is rejected with a message that
-/// names the problem.
+/// An unusual specification, property or configuration is either checked, if necessary through the translation, or
+/// rejected with a message that names the problem.
 #[test]
-fn unsupported_input_is_rejected() {
+fn each_form_of_input_is_checked_or_rejected() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let model = |definitions: &str| {
         let block = "--mpcal M { variables x = 0; fair process (p \\in 1..2) { a: x := x + 1; } }";
@@ -230,32 +230,22 @@ fn unsupported_input_is_rejected() {
     };
     for (definitions, config, code, expected) in [
         ("S == Spec /\\ WF_vars(Next)", "SPECIFICATION S", 0, "no error was found"),
-        (
-            "S == Init /\\ [][Next]_vars /\\ WF_x(p(1))",
-            "SPECIFICATION S",
-            1,
-            "part of the specification is not supported",
-        ),
-        ("S == Init /\\ WF_vars(Next)", "SPECIFICATION S", 1, "part of the specification is not supported"),
-        ("Spec == x = 1 /\\ [][Next]_vars", "SPECIFICATION Spec", 1, "part of the specification is not supported"),
-        (
-            "Init == x = 1\nS == Init /\\ [][Next]_vars",
-            "SPECIFICATION S",
-            1,
-            "part of the specification is not supported",
-        ),
-        ("Idle == x' = x + 1\nS == Init /\\ [][Next \\/ Idle]_vars", "SPECIFICATION S", 1, "is not supported"),
+        ("S == Init /\\ [][Next]_vars /\\ WF_x(p(1))", "SPECIFICATION S", 0, " 4 distinct"),
+        ("S == Init /\\ WF_vars(Next)", "SPECIFICATION S", 1, "has no conjunct of the form `[][Next]_vars`"),
+        ("Spec == x = 1 /\\ [][Next]_vars", "SPECIFICATION Spec", 1, "`Spec` is already defined"),
+        ("Init == x = 1\nS == Init /\\ [][Next]_vars", "SPECIFICATION S", 1, "`Init` is already defined"),
+        ("Idle == x' = x + 1\nS == Init /\\ [][Next \\/ Idle]_vars", "SPECIFICATION S", 1, "gives no value to `pc'`"),
         ("P == x < 2", "CONSTANT N = <<1>>\nINVARIANT P", 1, "the configuration cannot be read"),
         ("P == x < 2", "INVARIANT P\nCHECK_DEADLOCK MAYBE", 1, "the configuration cannot be read"),
         ("P == x < 2", "Inv P", 1, "the configuration cannot be read"),
         ("", "SPECIFICATION Spec", 0, "lists no invariant and no property"),
         ("P == x < 3\nQ == x < 2", "INVARIANTS P Q", 1, "invariant Q is violated"),
-        ("", "CONSTANT defaultInitValue = 0", 1, "only as a model value"),
+        ("", "CONSTANT defaultInitValue = 0", 0, "no constant or definition `defaultInitValue`"),
         ("", "INIT Init\nNEXT Next", 0, "no error was found"),
         ("P == <>(x = 2)", "SPECIFICATION Spec\nPROPERTY P", 0, "no error was found"),
         // Without fairness, the system may stutter forever.
         ("P == <>(x = 2)", "INIT Init\nNEXT Next\nPROPERTY P", 1, "property P is violated"),
-        ("Begin == x = 1", "INIT Begin\nNEXT Next", 1, "a specification may only add initial conditions"),
+        ("Begin == x = 1", "INIT Begin\nNEXT Next", 1, "gives no value to `pc`"),
         ("P == {}", "SPECIFICATION Spec\nSYMMETRY P", 0, "no error was found"),
         ("P == {1}", "SPECIFICATION Spec\nSYMMETRY P", 1, "is not a set of permutations of model values"),
         ("P == [y |-> 7 * x]\nI == x < 2", "ALIAS P\nINVARIANT I", 1, "takes a\n    y = 14\n"),
@@ -263,26 +253,21 @@ fn unsupported_input_is_rejected() {
         ("", "SPECIFICATION Spec\nPROPERTY Termination", 0, "checked: Termination"),
         ("", "INIT Init\nNEXT Next\nPROPERTY Termination", 1, "property Termination is violated"),
         ("P == [y |-> ENABLED Next]", "ALIAS P", 0, "`ALIAS` is ignored"),
-        ("P == x = 1", "CONSTANT Init <- P", 1, "cannot replace `Init` by `P`"),
+        ("P == x = 1", "CONSTANT Init <- P", 1, "gives no value to `pc`"),
         ("P == x[1]", "SPECIFICATION Spec\nVIEW P", 1, "VIEW has no value"),
-        ("P == x = 2", "SPECIFICATION Spec\nPOSTCONDITION P", 1, "`POSTCONDITION` is not supported"),
+        ("P == x = 2", "SPECIFICATION Spec\nPOSTCONDITION P", 1, "the variable `x` has no value here"),
         ("P == <>(x = 2)\nV == x", "SPECIFICATION Spec\nPROPERTY P\nVIEW V", 1, "under a VIEW"),
-        (
-            "P == <>(x = 2)\nA == x' < 2",
-            "SPECIFICATION Spec\nPROPERTY P\nACTION_CONSTRAINT A",
-            1,
-            "under an ACTION_CONSTRAINT",
-        ),
-        ("P == <>[][x' > x]_x", "PROPERTY P", 1, "this property cannot be checked"),
-        ("P == {<>(x = 1)} = {}", "PROPERTY P", 1, "a temporal formula is not supported here"),
+        ("P == <>(x = 2)\nA == x' < 2", "SPECIFICATION Spec\nPROPERTY P\nACTION_CONSTRAINT A", 0, "checked: P"),
+        ("P == <>[][x' > x]_x", "PROPERTY P", 0, "checked: P"),
+        ("P == {<>(x = 1)} = {}", "PROPERTY P", 1, "a temporal formula cannot be an operand"),
         ("P == \\E n \\in 1..13 : <>(x = n)", "SPECIFICATION Spec\nPROPERTY P", 0, "no error was found"),
         ("P == <>(\\A n \\in 1..40 : x = n \\/ [](x < n))", "PROPERTY P", 1, "P is too complex for liveness checking"),
         ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(0)", "PROPERTY P", 1, "is too large"),
-        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)", "PROPERTY P", 1, "can only take constants"),
-        ("P == <>(x = 2)\nC == x < 2", "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C", 1, "under a CONSTRAINT"),
-        ("P == ENABLED (x' = 1)", "SPECIFICATION Spec\nINVARIANT P", 1, "`ENABLED` cannot be evaluated"),
-        ("P == x' = 1", "SPECIFICATION Spec\nINVARIANT P", 1, "there is no next state"),
-        ("P == stack = <<>>", "SPECIFICATION Spec\nINVARIANT P", 1, "is not supported by the interpreter"),
+        ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)", "PROPERTY P", 1, "its recursion does not end"),
+        ("P == <>(x = 2)\nC == x < 2", "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C", 0, "checked: P"),
+        ("P == ENABLED (x' = 1)", "SPECIFICATION Spec\nINVARIANT P", 0, "checked: P"),
+        ("P == x' = 1", "SPECIFICATION Spec\nINVARIANT P", 1, "is not a state predicate"),
+        ("P == stack = <<>>", "SPECIFICATION Spec\nINVARIANT P", 1, "`stack` is not defined"),
         ("P(a) == a", "SPECIFICATION Spec\nINVARIANT P", 1, "no operator `P` without parameters is defined"),
         ("", "SPECIFICATION Spec\nINVARIANT Q", 1, "no operator `Q` without parameters is defined"),
         ("ASSUME 1 = 2", "SPECIFICATION Spec", 1, "this assumption is false"),
