@@ -99,6 +99,7 @@ fn the_drop_in_mode_has_the_messages_and_exit_codes_of_tlc() {
         ("SPECIFICATION Spec PROPERTY Rises", 13, "Error: Action property Rises is violated."),
         ("SPECIFICATION Spec PROPERTY Settles", 13, ": Stuttering\n"),
         ("SPECIFICATION Fair PROPERTY Settles", 13, "Back to state 1: <Reset line 6, col 10 to line 6, col 35"),
+        ("INIT Init NEXT Asserting", 14, "State 2: <Asserting line 11, col 14 to line 11, col 48 of module S>"),
         ("INIT Init NEXT Asserting", 14, "The first argument of Assert evaluated to FALSE"),
         ("INIT Init NEXT Failing", 75, "S.tla:12:16: expected a non-empty sequence"),
         ("SPECIFICATION Spec INVARIANT Broken", 76, "Error: Evaluating invariant Broken failed."),

@@ -167,8 +167,19 @@ impl Outcome<'_> {
         state.step.as_ref().map_or_else(|| "<Initial predicate>".to_owned(), |(_, label)| self.heading(label))
     }
 
+    /// Returns the body of the action's definition, which is the location that TLC gives for the step `label`.
+    pub(super) fn action_span(&self, label: &str) -> Option<Span> {
+        let span = self.system.action_span(label)?;
+        if self.compilation.sources().slice(span) != label {
+            return Some(span);
+        }
+        // An action that the configuration names is located at its name.
+        let body = self.spec()?.definitions.iter().find(|definition| *definition.name == *label).map(|d| &d.body);
+        Some(body.map_or(span, |body| Span { start: body.location.start, end: body.location.end }))
+    }
+
     fn heading(&self, label: &str) -> String {
-        match self.system.action_span(label) {
+        match self.action_span(label) {
             Some(span) => format!("<{label} {}>", location(self.compilation.sources(), span)),
             None => format!("<{label}>"),
         }
@@ -204,7 +215,7 @@ impl Outcome<'_> {
         self.out.info(Code::CoverageStart, &format!("The coverage statistics at {}", now()));
         for (_, label, count) in &self.report.taken {
             self.out.info(Code::CoverageHeading, &self.heading(label));
-            let span = self.system.action_span(label);
+            let span = self.action_span(label);
             let place = span.map_or_else(|| label.clone(), |span| location(self.compilation.sources(), span));
             self.out.info(Code::CoverageCount, &format!("  {place}: {count}"));
         }
