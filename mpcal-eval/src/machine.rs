@@ -22,6 +22,7 @@ pub(crate) use self::layout::{Layout, Shape};
 pub(crate) use self::memo::{MemoTables, Site};
 pub(crate) use self::run::Run;
 pub use self::run::{Options, Statistics};
+pub(crate) use self::sets::Operation;
 use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
 pub(crate) use self::symbolic::Size;

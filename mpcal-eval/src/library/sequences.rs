@@ -2,7 +2,7 @@
 
 use super::collections::slice;
 use super::{Module, Native, Passing};
-use crate::machine::{Eval, Machine, Operator, Size};
+use crate::machine::{Eval, Machine, Operation, Operator, Size};
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -109,9 +109,31 @@ fn sub_sequence(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     };
     Ok(match text {
         Some(text) => string_of_units(m, &text[range]),
-        None if range.len() == len => a[0],
+        None if range.start == 0 => prefix(m, a[0], range.end)?,
         None => slice(m, a[0], range),
     })
+}
+
+/// The length from which looking up a prefix is cheaper than building or comparing it.
+pub(super) const LONG_PREFIX: usize = 16;
+
+/// Returns the first `len` elements of an explicit sequence that has at least as many.
+///
+/// A long prefix is cached, and is shared with the sequence without its last element. An invariant that compares all
+/// prefixes of a growing log therefore takes linear rather than quadratic time in each state.
+pub(super) fn prefix(m: &mut Machine, sequence: ValueId, len: usize) -> Eval {
+    let build = |m: &mut Machine, sequence, len| {
+        m.cached(Operation::Prefix, [sequence, ValueId::index(len)], |m| Ok(slice(m, sequence, 0..len)))
+    };
+    match m.store.len(sequence) {
+        whole if whole == len => Ok(sequence),
+        _ if len < LONG_PREFIX => Ok(slice(m, sequence, 0..len)),
+        whole if whole == len + 1 => build(m, sequence, len),
+        whole => m.cached(Operation::Prefix, [sequence, ValueId::index(len)], |m| {
+            let front = build(m, sequence, whole - 1)?;
+            build(m, front, len)
+        }),
+    }
 }
 
 /// Returns the subsequence of the elements that pass `test`.

@@ -2,7 +2,7 @@
 
 use super::bags::bag_of_entries;
 use super::collections::{elements, permutations, slice};
-use super::sequences::{concatenate, string_of_units, units};
+use super::sequences::{concatenate, prefix, string_of_units, units, LONG_PREFIX};
 use super::{Module, Native};
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::{Kind, ValueId};
@@ -97,12 +97,14 @@ fn is_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if a[0].kind() == Kind::String {
         return Ok(ValueId::boolean(m.as_string(a[1])?.starts_with(&**m.store.name(a[0]))));
     }
-    let (prefix, whole) = (m.explicit_sequence(a[0])?, m.explicit_sequence(a[1])?);
-    let (prefix, whole) = (m.store.items(prefix), m.store.items(whole));
-    if prefix.len() > whole.len() {
+    let (part, whole) = (m.explicit_sequence(a[0])?, m.explicit_sequence(a[1])?);
+    let len = m.store.len(part);
+    if len > m.store.len(whole) {
         return Ok(ValueId::FALSE);
+    } else if len >= LONG_PREFIX && prefix(m, whole, len)? == part {
+        return Ok(ValueId::TRUE);
     }
-    match prefix.iter().zip(whole).find(|(one, other)| one != other) {
+    match m.store.items(part).iter().zip(m.store.items(whole)).find(|(one, other)| one != other) {
         Some((&one, &other)) => m.equal(one, other).map(ValueId::boolean),
         None => Ok(ValueId::TRUE),
     }

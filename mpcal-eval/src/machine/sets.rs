@@ -17,6 +17,7 @@ pub(crate) enum Operation {
     Difference,
     Contains,
     Subset,
+    Prefix,
 }
 
 /// A direct-mapped cache for the results of binary operations on interned values.
