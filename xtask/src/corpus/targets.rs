@@ -41,10 +41,10 @@ impl Step {
     /// Returns the names of the inputs that the step needs.
     fn needs(self) -> &'static [&'static str] {
         match self {
-            Self::Examples | Self::Mutations | Self::Large => &[EXAMPLES, LIBRARY, OVERRIDES],
-            Self::TlcTests => &[TLAPLUS, LIBRARY, OVERRIDES],
+            Self::Examples | Self::Mutations | Self::Large => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY],
+            Self::TlcTests => &[TLAPLUS, LIBRARY, OVERRIDES, COMMUNITY],
             Self::Speed => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY, TLA_MC],
-            Self::EtcdTrace => &[RAFT, LIBRARY, OVERRIDES],
+            Self::EtcdTrace => &[RAFT, LIBRARY, OVERRIDES, COMMUNITY],
             Self::OwnModels => &[PGO],
         }
     }

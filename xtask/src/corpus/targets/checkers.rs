@@ -16,6 +16,9 @@ use super::model::{read_lossy, Model};
 use super::outcome::{Outcome, Verdict};
 use crate::corpus::inputs::{COMMUNITY, LIBRARY, OVERRIDES, RECENT_JAR, TLA_MC};
 
+/// The Java property that enables action composition in TLC. Some models assume that it is set.
+const COMPOSITION: &str = "-Dtlc2.tool.impl.Tool.cdot=true";
+
 /// The settings of the JVM that runs TLC.
 #[derive(Clone, Copy)]
 pub(super) enum Jvm {
@@ -77,7 +80,7 @@ impl Checkers {
         self.check(model, limit, |temporary| {
             let mut command = Command::new(&self.ours);
             command.env(LIBRARY, self.input(LIBRARY)).env("NO_COLOR", "1");
-            command.args(["as-tlc", "-metadir"]).arg(temporary.join("states")).args(&model.flags);
+            command.args(["as-tlc", COMPOSITION, "-metadir"]).arg(temporary.join("states")).args(&model.flags);
             command
         })
     }
@@ -86,7 +89,7 @@ impl Checkers {
     pub(super) fn tla_mc(&self, model: &Model, limit: Duration) -> Result<Outcome> {
         self.check(model, limit, |temporary| {
             let mut command = Command::new(self.input(TLA_MC));
-            for directory in [LIBRARY, COMMUNITY].iter().flat_map(|name| env::split_paths(self.input(name))) {
+            for directory in self.libraries() {
                 command.arg("-lib").arg(directory);
             }
             command.arg("-metadir").arg(temporary.join("states"));
@@ -111,8 +114,7 @@ impl Checkers {
             let mut java = Command::new("java");
             // TLC unpacks the standard modules into the temporary directory, so concurrent runs cannot share one.
             java.args(jvm.flags()).arg(format!("-Djava.io.tmpdir={}", temporary.display()));
-            java.arg(format!("-DTLA-Library={}", self.input(LIBRARY).display()));
-            java.args(["-Dtlc2.tool.impl.Tool.cdot=true", "-cp"]).arg(&class_path);
+            java.args([COMPOSITION, "-cp"]).arg(&class_path);
             java.args(["tlc2.TLC", "-noGenerateSpecTE", "-metadir"]).arg(temporary.join("states")).args(&model.flags);
             java
         })?;
@@ -135,14 +137,22 @@ impl Checkers {
         Ok(outcome)
     }
 
+    /// Returns the directories of modules for TLC and tla-mc. `mpcal-build` has the CommunityModules built in.
+    fn libraries(&self) -> impl Iterator<Item = PathBuf> + '_ {
+        [LIBRARY, COMMUNITY].into_iter().flat_map(|name| env::split_paths(self.input(name)))
+    }
+
+    /// Returns TLC's class path, which has the libraries too, as in the CI of tlaplus/Examples.
     fn class_path(&self) -> Result<OsString> {
-        Ok(env::join_paths([self.input(RECENT_JAR), self.input(OVERRIDES)])?)
+        let [tools, overrides] = [RECENT_JAR, OVERRIDES].map(|name| self.input(name).to_owned());
+        Ok(env::join_paths([tools].into_iter().chain(self.libraries()).chain([overrides]))?)
     }
 
     /// Returns the file that caches TLC's result. Its name is a hash of the jars, the flags and the model's files.
     fn cache_entry(&self, model: &Model, jvm: Jvm) -> Result<PathBuf> {
         let mut hasher = DefaultHasher::new();
         (self.tlc_hash, jvm.flags(), &model.flags, &model.module, model.modules()?).hash(&mut hasher);
+        self.libraries().for_each(|directory| directory.hash(&mut hasher));
         for path in model.files.iter().map(|(_, path)| path).chain([&model.configuration]) {
             fs::read(model.directory.join(path)).ok().hash(&mut hasher);
         }
