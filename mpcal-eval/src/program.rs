@@ -7,6 +7,8 @@ mod splitting;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use mpcal_values::Value;
+
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
 use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scoped, Temporal};
@@ -268,6 +270,11 @@ impl Program {
     /// Changes the statistics that the specification reads with `TLCGet`.
     pub fn update_statistics(&self, update: impl FnOnce(&mut Statistics)) {
         update(&mut self.prototype.run.statistics.lock());
+    }
+
+    /// Stores `value` in the register `name`, as `TLCSet(name, value)` does.
+    pub fn set_register(&self, name: &str, value: Value) {
+        self.prototype.run.registers.lock().insert(Value::Str(name.into()), value);
     }
 
     /// Returns the terms whose value has depended on the order of names, in which TLC differs from

@@ -7,15 +7,15 @@ pub(crate) mod worker;
 
 use std::fmt;
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Sources, Span, SpecCompilation};
 use mpcal_eval::spec::Location;
-use mpcal_eval::{ErrorKind, Evaluator, Host, Program, Temporal};
-use mpcal_values::EvalError;
+use mpcal_eval::{Check, ErrorKind, Evaluator, Host, Program, Temporal};
+use mpcal_values::{EvalError, Value};
 
 use self::worker::SpecificationWorker;
 use crate::model::fingerprint::Fingerprint;
@@ -118,13 +118,16 @@ struct SpecificationContext {
     shows_alias: bool,
     /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
     is_breadth_first: AtomicBool,
-    /// For each entry of `_POSSIBLE`, `true` once a state or step has satisfied it.
-    is_witnessed: Vec<AtomicBool>,
+    /// For each entry of `_POSSIBLE`, the number of generated states or steps that have satisfied it.
+    witness_counts: Vec<AtomicU64>,
     stop_reason: OnceLock<String>,
 }
 
 /// The text with which the evaluator begins the message of a failed `Assert`.
 const ASSERTION: &str = "assertion failed: ";
+
+/// The register in which a postcondition finds the number of witnesses of each entry of `_POSSIBLE`.
+const WITNESS_REGISTER: &str = "s:_possible";
 
 fn span(Location { start, end }: Location) -> Span {
     Span { start, end }
@@ -144,6 +147,16 @@ fn formula(temporal: &Temporal) -> Formula {
         Temporal::Not(inner) => !formula(inner),
         Temporal::All(parts) => Formula::All(parts.iter().map(formula).collect()),
         Temporal::Always(inner) => formula(inner).always(),
+    }
+}
+
+/// Returns `true` if `temporal`, or its negation unless `is_positive` is `true`, has no action and no negated `[]`.
+fn is_safety(program: &Program, temporal: &Temporal, is_positive: bool) -> bool {
+    match temporal {
+        Temporal::Predicate(predicate) => !program.is_step_predicate(*predicate),
+        Temporal::Not(inner) => is_safety(program, inner, !is_positive),
+        Temporal::All(parts) => parts.iter().all(|part| is_safety(program, part, is_positive)),
+        Temporal::Always(inner) => is_positive && is_safety(program, inner, true),
     }
 }
 
@@ -205,13 +218,14 @@ impl Specification {
         let checks = program.checks();
         let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
         let properties = checks.liveness.iter().map(property).collect();
-        let marks_initial = !(checks.initial.is_empty() && checks.constraints.is_empty()) || program.width() == 0;
+        let marks_initial = program.width() == 0
+            || [&checks.initial, &checks.constraints, &checks.possibilities].iter().any(|list| !list.is_empty());
         let context = SpecificationContext {
             sources: sources.clone(),
             max_level: if program.is_stateful() { Some(u32::MAX - 1) } else { marks_initial.then_some(2) },
             shows_alias: alias,
             is_breadth_first: AtomicBool::new(false),
-            is_witnessed: checks.possibilities.iter().map(|_| AtomicBool::new(false)).collect(),
+            witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
             stop_reason: OnceLock::new(),
             program: Arc::new(program),
         };
@@ -242,7 +256,13 @@ impl Specification {
     ///
     /// Returns [`Failure::Invariant`] with the name of an entry that does not hold, or the error of its evaluation.
     pub fn check_postconditions(&self, report: &Report) -> Result<(), Failure> {
-        let SpecificationContext { program, is_witnessed, .. } = &*self.context;
+        let SpecificationContext { program, witness_counts, .. } = &*self.context;
+        let counts = witness_counts.iter().map(|count| count.load(Ordering::Relaxed));
+        let mut possibilities = program.checks().possibilities.iter().zip(counts);
+        if !witness_counts.is_empty() {
+            let entry = |(check, count): (&Check, u64)| (Value::Str((*check.name).into()), Value::Int(count as i64));
+            program.set_register(WITNESS_REGISTER, Value::function(possibilities.clone().map(entry).collect()));
+        }
         program.update_statistics(|statistics| {
             (statistics.generated, statistics.distinct) = (report.generated, report.distinct);
             (statistics.diameter, statistics.queue) = (report.depth, 0);
@@ -253,8 +273,7 @@ impl Specification {
                 return Err(Failure::Invariant(check.name.clone()));
             }
         }
-        let mut all = program.checks().possibilities.iter().zip(is_witnessed);
-        let missing = all.find(|(_, is_witnessed)| !is_witnessed.load(Ordering::Relaxed));
+        let missing = possibilities.find(|(_, count)| *count == 0);
         missing.map_or(Ok(()), |(check, _)| Err(Failure::Invariant(check.name.clone())))
     }
 
@@ -274,6 +293,15 @@ impl Specification {
     #[must_use]
     pub fn properties(&self) -> &[Property] {
         &self.properties
+    }
+
+    /// Returns `true` if a finite behaviour is enough to refute the temporal property `name`: the property only says
+    /// that state predicates always hold, as in `[](P => []Q)`, and the specification has no fairness condition.
+    #[must_use]
+    pub fn is_safety_property(&self, name: &str) -> bool {
+        let (program, checks) = (&self.context.program, self.context.program.checks());
+        let mut conjuncts = checks.liveness.iter().filter(|(own, _)| **own == *name);
+        checks.fairness.is_empty() && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
     }
 
     /// Returns a warning for each `CHOOSE` that followed the order of the generated Rust where TLC may choose another
@@ -337,22 +365,18 @@ impl System for Specification {
     }
 
     fn keep(&self) -> Option<Vec<u8>> {
-        let is_witnessed: Vec<_> = self.context.is_witnessed.iter().map(|flag| flag.load(Ordering::Relaxed)).collect();
-        postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), is_witnessed)).ok()
+        let counts: Vec<_> = self.context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect();
+        postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), counts)).ok()
     }
 
     fn recall(&self, saved: &[u8], _: &StateVector) -> Result<(), String> {
         let mismatch = || "the checkpoint belongs to another specification or another configuration".to_owned();
-        let (identity, values, is_witnessed): (u128, Vec<u8>, Vec<bool>) =
+        let (identity, values, counts): (u128, Vec<u8>, Vec<u64>) =
             postcard::from_bytes(saved).map_err(|_| mismatch())?;
         if identity != self.context.identity() || !self.context.program.restore_values(&values) {
             return Err(mismatch());
         }
-        self.context
-            .is_witnessed
-            .iter()
-            .zip(is_witnessed)
-            .for_each(|(flag, value)| flag.store(value, Ordering::Relaxed));
+        self.context.witness_counts.iter().zip(counts).for_each(|(count, value)| count.store(value, Ordering::Relaxed));
         self.has_started.store(true, Ordering::Relaxed);
         Ok(())
     }

@@ -225,6 +225,12 @@ pub trait Worker {
         Ok(())
     }
 
+    /// Returns the action to show for a step that [`steps`](Self::steps) does not produce a second time, or `None` if
+    /// the steps of this system depend only on the state.
+    fn unrepeatable_action(&self) -> Option<Action> {
+        None
+    }
+
     /// Tells the liveness checker which fairness conditions cover a step. The step is `action`, taken from `state`.
     ///
     /// Each condition is appended to the vector `to`, as an index into [`System::fairness`].

@@ -145,7 +145,8 @@ impl Graph {
             let why = EvalError("the system no longer produces this edge of the state graph".to_owned());
             Failure::Evaluation(Arc::from("a step"), why)
         };
-        all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action).ok_or_else(unknown)
+        let found = all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action);
+        found.or_else(|| worker.unrepeatable_action()).ok_or_else(unknown)
     }
 
     /// Returns `true` if the successors of `state` are known, and no constraint excludes it.

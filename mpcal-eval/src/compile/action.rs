@@ -239,6 +239,7 @@ impl<'s> Compiler<'s> {
                     selection(location, vec![(condition, self.action(operand(1), nested)), (always(), otherwise)])
                 }
             },
+            Builtin::Apply => self.applied_action(t, operand(0), operand(1), nested),
             _ if mode.goal == Goal::Initial => Action::Test(self.value(t)),
             Builtin::Unchanged => Action::Test(self.keep_unchanged(operand(0))),
             Builtin::ActionOrStutter => disjunction(

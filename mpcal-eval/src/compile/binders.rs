@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::action::{Action, Mode};
 use super::analysis::Level;
 use super::scope::Scope;
 use super::{builtins, Compiler, Scoped};
@@ -227,11 +228,7 @@ impl<'s> Compiler<'s> {
         let (body, facts) = (self.value(Scoped { term: body, scope }), self.facts(t));
         let code = move |m: &mut Machine| {
             let (key, domain) = (Code::Local(argument).forced(m)?, domain.run(m)?);
-            if !m.contains(domain, key)? {
-                let (key, domain) = (m.excerpt(key), m.excerpt(domain));
-                return Err(m.fail(format!("{key} is not in the domain of the function, which is {domain}")));
-            }
-            pattern.bind(m, key)?;
+            bind_argument(m, &pattern, domain, key)?;
             body.run(m)
         };
         if facts.summary.is_impure || !facts.summary.has_loop || facts.locals.len() >= Site::MAX_LOCALS {
@@ -241,6 +238,45 @@ impl<'s> Compiler<'s> {
         let site = Site { table: self.machine.memo.add_table(), locals };
         Code::new(move |m| m.memoized(&site, &code))
     }
+
+    /// Compiles the term `t`, which is `function[key]`, as an action. If the function is written as `[x \in S |-> A]`,
+    /// its body `A` may assign variables.
+    pub(super) fn applied_action(
+        &mut self,
+        t: Scoped<'s>,
+        mut function: Scoped<'s>,
+        key: Scoped<'s>,
+        mode: Mode,
+    ) -> Action {
+        let (parts, cells) = self.with_cells(|own| {
+            while own.level(function) >= mode.goal.level() {
+                if let TermKind::Function(binders, body) = &function.term.kind {
+                    let (key, domain) = (own.value(key), own.domain(function, binders));
+                    let (pattern, scope) = own.argument_pattern(binders, function.scope);
+                    return Some((key, domain, pattern, own.action(Scoped { term: body, scope }, mode.inner())));
+                }
+                function = own.unfold(function, mode.goal.level())?;
+            }
+            None
+        });
+        let Some((key, domain, pattern, body)) = parts else { return Action::Test(self.value(t)) };
+        Action::branch(t.term.location, move |m, next| {
+            m.empty_cells(&cells);
+            let (key, domain) = (key.forced(m)?, domain.run(m)?);
+            bind_argument(m, &pattern, domain, key)?;
+            body.run(m, next)
+        })
+    }
+}
+
+/// Binds the names of a function's `pattern` to the argument `key`, which must be in `domain`.
+#[inline(always)]
+fn bind_argument(m: &mut Machine, pattern: &Pattern, domain: ValueId, key: ValueId) -> Eval<()> {
+    if !m.contains(domain, key)? {
+        let (key, domain) = (m.excerpt(key), m.excerpt(domain));
+        return Err(m.fail(format!("{key} is not in the domain of the function, which is {domain}")));
+    }
+    pattern.bind(m, key)
 }
 
 /// Records a warning if another element satisfies a `CHOOSE`, and only the order of names puts `chosen` before it.

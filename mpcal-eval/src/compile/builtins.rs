@@ -1,8 +1,9 @@
 //! The built-in operators, compiled for their values.
 
+use super::analysis::address;
 use super::{Compiler, Scoped};
 use crate::library::{self, Effect, Native, Passing, MAX_PARAMETERS};
-use crate::machine::{Code, ErrorKind, Eval, Machine, Operator};
+use crate::machine::{Code, ErrorKind, Eval, Machine, Operator, ReadSet};
 use crate::spec::{Builtin, Dialect, Location, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -261,7 +262,36 @@ impl<'s> Compiler<'s> {
         }
     }
 
+    /// Compiles `TLCCache(value, key)`. Only a value that has effects and reads no variable needs this cache, because
+    /// any other is memoized anyway or changes with the state.
+    fn cached(&mut self, value: Scoped<'s>, key: Scoped<'s>) -> Code {
+        let (code, site) = (self.value(value), address(value.term));
+        if !self.summary(value).is_impure {
+            return code;
+        }
+        let key = self.value(key);
+        Code::new(move |m| {
+            let key = (site, key.forced(m).map(|key| m.store.to_value(key))?);
+            if let Some(known) = m.run.cached.lock().get(&key) {
+                return Ok(m.store.intern_value(known));
+            }
+            let outer = std::mem::replace(&mut m.state.reads, ReadSet::EMPTY);
+            let (result, reads) = (code.forced(m), m.state.reads);
+            m.state.reads = reads.union(outer);
+            let result = result?;
+            if reads != ReadSet::EMPTY || result.kind() == Kind::Symbolic {
+                return Ok(result);
+            }
+            // Another thread may have stored its result first.
+            let stored = m.run.cached.lock().entry(key).or_insert(m.store.to_value(result)).clone();
+            Ok(m.store.intern_value(&stored))
+        })
+    }
+
     fn native(&mut self, t: Scoped<'s>, native: &'static Native, operands: &'s [Term]) -> Code {
+        if native.name == library::CACHE {
+            return self.cached(t.with(&operands[0]), t.with(&operands[1]));
+        }
         self.is_stateful |= native.effect == Effect::Stateful;
         self.is_impure |= matches!(native.effect, Effect::Stateful | Effect::Impure);
         let (mut values, mut operators) = (Vec::new(), Vec::new());

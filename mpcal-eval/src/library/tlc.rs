@@ -10,6 +10,10 @@ use crate::value::{Symbolic, ValueId};
 const TLC: Module = Module::overrides("TLC");
 const EXTENSION: Module = Module::overrides("TLCExt");
 
+/// The name of the operator that evaluates its first argument once for each value of its second. The compiler generates
+/// special code for it.
+pub(crate) const CACHE: &str = "TLCCache";
+
 pub(super) const TABLE: &[Native] = &[
     TLC.cheap(":>", &[0, 0], singleton),
     TLC.pure("@@", &[0, 0], combine),
@@ -24,6 +28,7 @@ pub(super) const TABLE: &[Native] = &[
     Module::definitions("TLCExt").impure("AssertEq", &[0, 0], assert_equal),
     EXTENSION.impure("AssertError", &[0, 0], assert_error).passing(Passing::ByName),
     EXTENSION.cheap("TLCModelValue", &[0], |m, a, _| m.as_string(a[0]).map(|name| m.store.model_value(&name))),
+    EXTENSION.cheap(CACHE, &[0, 0], |_, a, _| Ok(a[0])),
     EXTENSION.pure("TLCFP", &[0], fingerprint),
     EXTENSION.impure("TLCDefer", &[0], |_, _, _| Ok(ValueId::TRUE)).passing(Passing::ByName),
     // TLC asks the user whether to take a step for which the argument is false. The default answer is yes.

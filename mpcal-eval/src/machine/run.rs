@@ -56,6 +56,8 @@ pub(crate) struct Run {
     pub(crate) statistics: Mutex<Statistics>,
     /// The registers of `TLCSet` and `TLCGet`, by their keys.
     pub(crate) registers: Mutex<BTreeMap<Value, Value>>,
+    /// The results of `TLCCache`, by the address of the cached term and the value of the key.
+    pub(crate) cached: Mutex<BTreeMap<(usize, Value), Value>>,
     /// `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
     pub(crate) is_exiting: AtomicBool,
     /// The terms whose value TLC may compute differently, each with the two values whose order decided the result.
@@ -70,6 +72,7 @@ impl Run {
             start: Instant::now(),
             statistics: Mutex::default(),
             registers: Mutex::default(),
+            cached: Mutex::default(),
             is_exiting: AtomicBool::new(false),
             order_dependent: Mutex::default(),
         }

@@ -91,6 +91,13 @@ impl Evaluator {
         self.machine.is_replaying = is_muted;
     }
 
+    /// Returns `true` if output is suppressed by [`mute`](Self::mute).
+    #[must_use]
+    #[inline]
+    pub fn is_muted(&self) -> bool {
+        self.machine.is_replaying
+    }
+
     /// Calls `visit` for each initial state until it breaks. Every call of this method yields the same states.
     ///
     /// # Errors

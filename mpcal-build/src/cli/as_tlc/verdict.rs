@@ -34,7 +34,11 @@ impl Outcome<'_> {
                     self.print_states(states);
                     self.out.state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }
-                Status::Liveness
+                if self.system.is_safety_property(name) {
+                    Status::Safety
+                } else {
+                    Status::Liveness
+                }
             }
         }
     }
@@ -90,7 +94,12 @@ impl Outcome<'_> {
         // TLC checks a property of the form `[]P` as an invariant.
         let is_invariant = |name: &str| {
             let is_always = |named: &NamedTerm| {
-                self.body(&named.term).is_some_and(|body| matches!(body.kind, TermKind::Builtin(Builtin::Always, _)))
+                self.body(&named.term).is_some_and(|body| match &body.kind {
+                    TermKind::Builtin(Builtin::Always, operand) => {
+                        !matches!(operand[0].kind, TermKind::Builtin(Builtin::ActionOrStutter, _))
+                    }
+                    _ => false,
+                })
             };
             invariants.iter().any(|named| *named.name == *name)
                 || properties.iter().any(|named| *named.name == *name && is_always(named))
@@ -119,7 +128,7 @@ impl Outcome<'_> {
             (Some(Failure::Property(name, _)), _) => {
                 (Code::ActionPropertyViolated, format!("Action property {name} is violated."), Status::Liveness)
             }
-            (Some(Failure::Evaluation(name, cause)), _) if invariants.iter().any(|named| named.name == *name) => {
+            (Some(Failure::Evaluation(name, cause)), _) if is_invariant(name) => {
                 let text = format!("Evaluating invariant {name} failed.\n{cause}");
                 (Code::InvariantFailed, text, Status::InvariantEvaluation)
             }

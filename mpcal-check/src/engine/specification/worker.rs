@@ -62,21 +62,34 @@ impl SpecificationContext {
     #[inline]
     fn check_current(&self, evaluator: &mut Evaluator, level: u32) -> Result<(), Failure> {
         let checks = self.program.checks();
-        for list in [&checks.invariants[..], if level == 1 { &checks.initial } else { &[] }] {
-            if let Some(check) = self.first_false(list, |predicate| evaluator.holds(predicate))? {
-                return Err(Failure::Invariant(check.name.clone()));
+        if let Some(check) = self.first_false(&checks.invariants, |predicate| evaluator.holds(predicate))? {
+            return Err(Failure::Invariant(check.name.clone()));
+        }
+        for Check { name, predicate, .. } in if level == 1 { &checks.initial[..] } else { &[] } {
+            let failure = |error| self.failure(&format!("the initial condition of {name}"), &error);
+            if !evaluator.holds(*predicate).map_err(failure)? {
+                return Err(Failure::Invariant(name.clone()));
             }
         }
         Ok(())
     }
 
-    /// Records the entries of `_POSSIBLE` that hold: the actions on the selected step if `is_step` is `true`, and
-    /// otherwise the predicates in the current state.
-    fn find_witnesses(&self, evaluator: &mut Evaluator, is_step: bool) -> Result<(), Failure> {
-        for (check, flag) in self.program.checks().possibilities.iter().zip(&self.is_witnessed) {
-            if !flag.load(Ordering::Relaxed) && self.program.is_step_predicate(check.predicate) == is_step {
-                let holds = evaluator.holds(check.predicate).map_err(|error| self.failure(&check.name, &error))?;
-                flag.fetch_or(holds, Ordering::Relaxed);
+    /// Counts the witnesses of the entries of `_POSSIBLE` that `holds` evaluates: the actions if `is_step` is `true`,
+    /// and otherwise the state predicates. Only a stateful specification can read the counts, so for any other this
+    /// stops at the first witness.
+    fn count_witnesses(
+        &self,
+        is_step: bool,
+        weight: u32,
+        mut holds: impl FnMut(usize) -> Result<bool, Error>,
+    ) -> Result<(), Failure> {
+        for (check, count) in self.program.checks().possibilities.iter().zip(&self.witness_counts) {
+            let is_wanted = self.program.is_stateful() || count.load(Ordering::Relaxed) == 0;
+            if is_wanted
+                && self.program.is_step_predicate(check.predicate) == is_step
+                && holds(check.predicate).map_err(|error| self.failure(&check.name, &error))?
+            {
+                count.fetch_add(weight.into(), Ordering::Relaxed);
             }
         }
         Ok(())
@@ -84,15 +97,19 @@ impl SpecificationContext {
 
     /// Checks the selected step. Returns `true` if the search must follow it, and the action property that it violates.
     #[inline]
-    fn check_step(&self, evaluator: &mut Evaluator) -> Result<(bool, Option<&Check>), Failure> {
+    fn check_step(&self, evaluator: &mut Evaluator, weight: u32) -> Result<(bool, Option<&Check>), Failure> {
         let checks = self.program.checks();
-        let is_allowed = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none()
+        let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
+        let is_allowed = is_inside
             && self.first_false(&checks.action_constraints, |predicate| evaluator.holds(predicate))?.is_none();
         // A dropped state that fails an invariant is followed all the same, so that the search reports it.
         let is_followed = is_allowed
             || !checks.invariants.iter().all(|check| evaluator.holds_next(check.predicate).is_ok_and(|holds| holds));
-        if is_allowed && !checks.possibilities.is_empty() {
-            self.find_witnesses(evaluator, true)?;
+        if is_inside && !checks.possibilities.is_empty() && !evaluator.is_muted() {
+            self.count_witnesses(false, weight, |predicate| evaluator.holds_next(predicate))?;
+            if is_allowed {
+                self.count_witnesses(true, weight, |predicate| evaluator.holds(predicate))?;
+            }
         }
         let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate))?;
         Ok((is_followed || violated.is_some(), violated))
@@ -130,20 +147,28 @@ impl SpecificationWorker {
     ) -> Result<StateStatus, Failure> {
         let Self { context, evaluator, parts, taken, uncounted, .. } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
-        context.check_current(evaluator, level)?;
-        if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
-            return Ok(StateStatus::Excluded);
-        }
-        context.find_witnesses(evaluator, false)?;
-        let computed = evaluator.compute_successors();
-        let (count, mut followed) = (evaluator.successors().len(), 0);
-        if context.program.is_stateful() {
+        if !context.program.is_stateful() {
+            context.check_current(evaluator, level)?;
+        } else if !evaluator.is_muted() {
+            // An invariant may read the statistics or change a register, so it is not evaluated again for a trace.
             context.program.update_statistics(|statistics| {
                 statistics.walks += u64::from(level == 1);
                 statistics.distinct += 1;
-                statistics.generated += count as u64 + u64::from(level == 1);
+                statistics.generated += u64::from(level == 1);
                 statistics.diameter = statistics.diameter.max(level.into());
             });
+            context.check_current(evaluator, level)?;
+        }
+        if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
+            return Ok(StateStatus::Excluded);
+        }
+        if level == 1 && !evaluator.is_muted() {
+            context.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
+        }
+        let computed = evaluator.compute_successors();
+        let (count, mut followed) = (evaluator.successors().len(), 0);
+        if context.program.is_stateful() && !evaluator.is_muted() {
+            context.program.update_statistics(|statistics| statistics.generated += count as u64);
         }
         let has_step_checks = [&checks.constraints, &checks.action_constraints, &checks.steps, &checks.possibilities]
             .iter()
@@ -152,7 +177,7 @@ impl SpecificationWorker {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
             let (is_followed, violated) = if has_step_checks {
                 evaluator.select(at);
-                context.check_step(evaluator)?
+                context.check_step(evaluator, weight)?
             } else {
                 (true, None)
             };
@@ -277,9 +302,19 @@ impl Worker for SpecificationWorker {
     fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
         let level = self.context.load(&mut self.evaluator, state);
         self.evaluator.mute(true);
-        let result = self.context.check_current(&mut self.evaluator, level);
+        let Self { context, evaluator, .. } = self;
+        // TLC evaluates the constraints of an initial state first, so an error in one precedes a violation.
+        let is_constrained = level == 1 && !context.program.is_stateful();
+        let constraints = if is_constrained { &context.program.checks().constraints[..] } else { &[] };
+        let result = context.first_false(constraints, |predicate| evaluator.holds(predicate));
+        let result = result.and_then(|_| context.check_current(evaluator, level));
         self.evaluator.mute(false);
         result
+    }
+
+    fn unrepeatable_action(&self) -> Option<Action> {
+        // No successor has this index, so the step is shown under the name of the next-state relation.
+        self.context.program.is_stateful().then_some(Action { process: 0, way: u32::MAX })
     }
 
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {

@@ -20,6 +20,7 @@ const TEXTS: &[(&str, &str)] = &[
     ("UndirectedGraphs", include_str!("checker/UndirectedGraphs.tla")),
     ("VectorClocks", include_str!("checker/VectorClocks.tla")),
     ("WellFoundedInduction", include_str!("checker/WellFoundedInduction.tla")),
+    ("_Possible", include_str!("checker/_Possible.tla")),
 ];
 
 /// The other modules, each with the modules that the published version extends. Such a module has the definitions that

@@ -22,6 +22,41 @@ const PROJECT: &str = "tlatools/org.lamport.tlatools";
 const KEPT_FLAGS: [(&str, usize); 6] =
     [("-deadlock", 0), ("-continue", 0), ("-lncheck", 1), ("-maxSetSize", 1), ("-inv", 1), ("-invlevel", 1)];
 
+const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an error";
+
+/// The cases in which the checker deliberately differs from TLC: the name, the checker's verdict, and the reason. Any
+/// other verdict on such a case is still wrong.
+const DIFFERENCES: &[(&str, Verdict, &str)] = &[
+    ("EmptyOrderOfSolutions.tla -deadlock", Verdict::Success, TAUTOLOGY),
+    ("Github819.tla -config Github819.tla -deadlock", Verdict::Success, TAUTOLOGY),
+    ("Github742.tla -deadlock", Verdict::Success, "the formula exceeds TLC's limit on disjunctive normal forms"),
+    (
+        "Github696.tla -deadlock",
+        Verdict::Success,
+        "an EXCEPT outside the domain changes nothing; TLC fails when its search compares model values of two types",
+    ),
+    (
+        "JsonTests.tla -config JsonTests.tla -deadlock",
+        Verdict::Assumption,
+        "TLC's ToJsonObject gives different results for a tuple and an equal function; the checker treats both as tuples",
+    ),
+    (
+        "EWD998/EWD998Chan.tla -deadlock",
+        Verdict::Success,
+        "TLCSet(\"exit\", TRUE) ends the search; the checker has then found more states, because it checks them later",
+    ),
+    (
+        "VoteProof/MC.tla",
+        Verdict::Deadlock,
+        "the model has both a deadlock and a liveness violation, and a timer decides which TLC finds first",
+    ),
+    (
+        "cdot/CdotWithContextD.tla -deadlock",
+        Verdict::Liveness,
+        "the composed action is enabled; TLC applies the UNCHANGED before it to the intermediate state too",
+    ),
+];
+
 struct Case {
     model: Model,
     /// The flags of `pcal.trans`, if the module must be translated first.
@@ -35,6 +70,10 @@ enum Class {
     Agrees,
     BothRefuse,
     Excluded,
+    /// The verdicts are equal, and the numbers of states differ because the model draws random values.
+    Random,
+    /// The results differ for a reason in [`DIFFERENCES`].
+    Argued,
     OnlyTlcRefuses,
     NotAccepted,
     Unfinished,
@@ -47,6 +86,8 @@ impl Class {
             Self::Agrees => "ok",
             Self::BothRefuse => "refused by both",
             Self::Excluded => "excluded",
+            Self::Random => "same verdict, other random values",
+            Self::Argued => "argued difference",
             Self::OnlyTlcRefuses => "refused only by TLC",
             Self::NotAccepted => "NOT ACCEPTED",
             Self::Unfinished => "CRASH OR TIMEOUT",
@@ -73,13 +114,15 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     }
     let count = |class| classes.get(&class).map_or(0, Vec::len);
     let (wrong, unfinished) = (count(Class::Wrong), count(Class::Unfinished));
-    let accepted = count(Class::Agrees) + wrong + unfinished;
+    let (argued, random) = (count(Class::Argued), count(Class::Random));
+    let accepted = count(Class::Agrees) + argued + random + wrong + unfinished;
     let judged = accepted + count(Class::NotAccepted);
     Ok(Row {
         subject: "TLC's own test models",
         target: "no wrong verdict; 90 % accepted",
         measured: format!(
-            "{wrong} wrong verdicts, {unfinished} crashes or timeouts; {accepted} of {judged} accepted ({:.1} %); \
+            "{wrong} wrong verdicts, {unfinished} crashes or timeouts, {argued} argued differences, {random} with other \
+             random values; {accepted} of {judged} accepted ({:.1} %); \
              not counted: {} refused by both, {} refused only by TLC, {} excluded",
             100.0 * accepted as f64 / judged.max(1) as f64,
             count(Class::BothRefuse),
@@ -125,16 +168,28 @@ fn compare(session: &Session<'_>, case: &Case, index: usize) -> Result<(Class, S
         return Ok((Class::Excluded, format!("TLC: {tlc:#}")));
     }
     let ours = session.checkers.ours(&model, limit)?;
+    let difference = DIFFERENCES.iter().find(|(name, verdict, _)| *name == model.name && *verdict == ours.verdict());
     let class = match (ours.verdict(), tlc.verdict()) {
         (Verdict::NotAccepted, Verdict::NotAccepted) => Class::BothRefuse,
+        // TLC reports some faults of a specification or a configuration only as it starts the search.
+        (Verdict::NotAccepted, Verdict::EvaluationError) if tlc.distinct.is_none() => Class::BothRefuse,
         (Verdict::Crash, _) => Class::Unfinished,
         (_, Verdict::NotAccepted) => Class::OnlyTlcRefuses,
         (Verdict::NotAccepted, _) => Class::NotAccepted,
         (Verdict::Timeout, _) => Class::Unfinished,
-        (found, expected) if ours.agrees_with(&tlc) || (found == expected && model.is_random()?) => Class::Agrees,
+        _ if ours.agrees_with(&tlc) => Class::Agrees,
+        // An operator that the checker lacks is refused when it is evaluated.
+        _ if ours.error.contains("` is not supported") => Class::NotAccepted,
+        (found, expected) if found == expected && model.is_random()? => Class::Random,
+        _ if difference.is_some() => Class::Argued,
         _ => Class::Wrong,
     };
-    Ok((class, if class < Class::Excluded { ours.to_string() } else { format!("{ours:#}; TLC: {tlc:#}") }))
+    let details = match difference {
+        _ if class < Class::Excluded => ours.to_string(),
+        Some((_, _, reason)) if class == Class::Argued => format!("{reason}: {ours}; TLC: {tlc}"),
+        _ => format!("{ours:#}; TLC: {tlc:#}"),
+    };
+    Ok((class, details))
 }
 
 /// Returns the cases, sorted by name. `tests` has the Java sources, and `models` is the copy of `test-model`.
