@@ -68,7 +68,7 @@ fn lints() -> Result<()> {
 /// scripts run.
 fn unoptimized(arguments: &str) -> Command {
     let mut cargo = cargo(arguments);
-    for krate in ["mpcal-compiler", "mpcal-check", "mpcal-sim", "mpcal-values"] {
+    for krate in repository::OPTIMIZED {
         cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
     cargo

@@ -128,7 +128,7 @@ fn target() -> PathBuf {
 /// dependencies.
 pub(crate) fn cargo_in(workspace: &Path) -> Command {
     let mut cargo = cargo("--quiet");
-    for krate in ["mpcal-compiler", "mpcal-check", "mpcal-sim", "mpcal-values"] {
+    for krate in repository::OPTIMIZED {
         cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
     // Rustdoc's JSON output is unstable, and some build scripts run again whenever `RUSTC_BOOTSTRAP` changes.

@@ -125,10 +125,11 @@ fn crate_name(directory: &Path) -> Result<&str, CrateError> {
     const RESERVED_BY_CARGO: [&str; 4] = ["build", "deps", "examples", "incremental"];
     /// The names of mpcal's own crates, which the new crate must not use: `Cargo.lock` cannot distinguish two local
     /// packages with the same name and version.
-    const OWN_CRATES: [&str; 8] = [
+    const OWN_CRATES: [&str; 9] = [
         "mpcal-build",
         "mpcal-check",
         "mpcal-compiler",
+        "mpcal-eval",
         "mpcal-lsp",
         "mpcal-macros",
         "mpcal-runtime",

@@ -53,12 +53,16 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("boxcar::", &["mpcal-check/src/collections/interner.rs"]),
         ("rayon_core::", &["mpcal-check/src/search/pool.rs"]),
         ("xxhash_rust::", &["mpcal-check/src/model/fingerprint.rs"]),
+        ("boxcar::", &["mpcal-eval/src/value/names.rs"]),
+        ("postcard::", &["mpcal-eval/src/program.rs"]),
+        ("serde_json::", &["mpcal-eval/src/library/json.rs"]),
         ("xxhash_rust::", &["mpcal-sim/src/simulation/trace.rs"]),
     ];
     for allowed in wrappers.iter().flat_map(|(_, allowed)| *allowed) {
         assert!(root().join(allowed).exists(), "the wrapper module {allowed} does not exist");
     }
-    for krate in ["build", "check", "compiler", "runtime", "sim", "values"].map(|name| format!("mpcal-{name}/src")) {
+    let crates = ["build", "check", "compiler", "eval", "runtime", "sim", "values"];
+    for krate in crates.map(|name| format!("mpcal-{name}/src")) {
         for path in rust_files(&root().join(&krate)) {
             let (name, text) = (name(&path), fs::read_to_string(&path).unwrap());
             for (dependency, allowed) in wrappers.iter().filter(|(_, a)| a[0].starts_with(&krate)) {
@@ -183,6 +187,7 @@ fn files_are_short_and_have_a_module_comment() {
         "mpcal-build",
         "mpcal-check",
         "mpcal-compiler",
+        "mpcal-eval",
         "mpcal-lsp",
         "mpcal-macros",
         "mpcal-runtime",
@@ -266,13 +271,13 @@ fn raftkv_is_built_for_production_without_tokios_test_features() {
 
 /// The `dev` profile optimizes every workspace member that it does not list.
 #[test]
-fn only_four_crates_are_optimized_for_tests() {
+fn only_five_crates_are_optimized_for_tests() {
     let read = |file| fs::read_to_string(root().join(file)).unwrap().parse::<toml::Table>().unwrap();
     let (manifest, lock) = (read("Cargo.toml"), read("Cargo.lock"));
     let members = lock["package"].as_array().unwrap().iter().filter(|package| package.get("source").is_none());
     let names = members.filter_map(|package| package["name"].as_str());
     let optimized: Vec<_> = names.filter(|name| manifest["profile"]["dev"]["package"].get(name).is_none()).collect();
-    let expected = ["mpcal-check", "mpcal-compiler", "mpcal-sim", "mpcal-values"];
+    let expected = ["mpcal-check", "mpcal-compiler", "mpcal-eval", "mpcal-sim", "mpcal-values"];
     assert_eq!(optimized, expected, "add the new crate to [profile.dev.package] in Cargo.toml");
 }
 
