@@ -15,9 +15,11 @@ mod assign;
 mod binders;
 mod builtins;
 mod calls;
+mod frames;
 mod guard;
 mod member;
 mod scope;
+mod solutions;
 mod steps;
 mod temporal;
 
@@ -30,6 +32,7 @@ use self::analysis::{Analysis, Level};
 use self::calls::Instances;
 pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
+pub(crate) use self::solutions::{Solution, COLLECT};
 pub use self::temporal::Temporal;
 pub(crate) use self::temporal::{Obligation, Predicate};
 use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
@@ -62,6 +65,8 @@ pub(crate) struct Compiler<'s> {
     /// `true` if the code has an operator with a side effect or a random result.
     pub(crate) is_impure: bool,
     term_count: usize,
+    /// The variables that an enclosing term has already found to be unchanged.
+    unchanged: Vec<usize>,
     /// The number of calls that have been compiled as named actions.
     named_count: usize,
 }
@@ -98,6 +103,7 @@ impl<'s> Compiler<'s> {
             is_stateful: false,
             is_impure: false,
             term_count: 0,
+            unchanged: Vec::new(),
             named_count: 0,
         }
     }
@@ -234,10 +240,10 @@ impl<'s> Compiler<'s> {
             | TermKind::Choose(..)
             | TermKind::Filter(..)
             | TermKind::Map(..)
-            | TermKind::Function(..) => {
-                let code = self.binding_form(t);
-                self.memoized(t, code)
-            }
+            | TermKind::Function(..) => self.with_frame_condition(t, |own| {
+                let code = own.binding_form(t);
+                own.memoized(t, code)
+            }),
         }
     }
 

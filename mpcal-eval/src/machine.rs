@@ -121,7 +121,7 @@ fn stack_address() -> usize {
 
 impl Machine {
     pub(crate) fn new(store: Store, shared: SharedValues, run: Arc<Run>) -> Self {
-        Self {
+        let mut machine = Self {
             store,
             stack: Vec::new(),
             locals: Vec::new(),
@@ -147,7 +147,9 @@ impl Machine {
             stack_base: 0,
             error: None,
             deferred: HashMap::default(),
-        }
+        };
+        machine.add_update_closure();
+        machine
     }
 
     /// Runs `work` as an outermost evaluation, and returns its error by value.

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use super::analysis::Level;
 use super::builtins::junction;
 use super::scope::emptying;
-use super::{Compiler, Scoped, NO_CASE};
-use crate::machine::{Code, Eval, Machine, Site, NEXT};
+use super::{solutions, Compiler, Scoped, NO_CASE};
+use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
 use crate::value::ValueId;
 
@@ -355,15 +355,7 @@ impl<'s> Compiler<'s> {
 
     fn memoized_action(&mut self, t: Scoped<'s>, action: Action, mode: Mode) -> Action {
         let Some(site) = mode.is_unwritten.then(|| self.site(t)).flatten() else { return action };
-        Action::Branch(Box::new(move |m, next| {
-            if m.skips(&site) || !m.state.trail.is_empty() || m.memo.is_tracing {
-                return action.run(m, next);
-            }
-            match m.look_up(&site, true).or_else(|hash| record(m, &site, hash, &action))? {
-                0 => Ok(false),
-                offset => replay(m, offset as usize, next),
-            }
-        }))
+        Action::Branch(Box::new(move |m, next| solutions::memoized(m, &site, &action, next)))
     }
 }
 
@@ -391,50 +383,4 @@ fn trace(m: &mut Machine, arguments: &[Option<Code>], action: &Action, next: Con
     let is_done = action.run(m, next);
     m.traced_arguments = outer;
     is_done
-}
-
-/// Enumerates `action`, stores its solutions, and returns their offset in the memo tables' outcomes, or 0 for none.
-///
-/// The solutions are encoded as their total length, and then for each: the label, the weight, the number of writes, the
-/// halves of the words of the unassigned variables, and the slot and value of each write.
-fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action) -> Eval<u32> {
-    let (lookup, start) = (m.begin(hash), m.memo.pending.len());
-    let weight = std::mem::replace(&mut m.state.weight, 1);
-    let result = action.run(m, &|m| {
-        let (state, pending) = (&m.state, &mut m.memo.pending);
-        pending.extend([state.label, state.weight, state.trail.len() as u32]);
-        state.unassigned.iter().for_each(|word| pending.extend([*word as u32, (word >> 32) as u32]));
-        state.trail.iter().for_each(|slot| pending.extend([*slot, state.values[2 * *slot as usize + NEXT].0]));
-        m.check_size((m.memo.pending.len() - start) as u64 / 64).map(|()| false)
-    });
-    m.state.weight = weight;
-    let offset = result.map(|_| m.memo.store_pending(start));
-    m.memo.pending.truncate(start);
-    m.end(site, lookup, offset.as_ref().ok().copied(), true);
-    offset
-}
-
-/// Calls `next` for each solution that [`record`] has stored at `offset`.
-#[inline(always)]
-fn replay(m: &mut Machine, offset: usize, next: Continuation<'_>) -> Eval<bool> {
-    let (mut at, end) = (offset + 1, offset + 1 + m.memo.outcomes[offset] as usize);
-    let (mark, outer, words) = (m.state.mark(), m.state.label, m.state.unassigned.len());
-    while at < end {
-        let ([label, weight, count], rest) =
-            m.memo.outcomes[at..].split_first_chunk().expect("a solution has a header");
-        let (unassigned, writes) = rest.as_chunks().0[..words + *count as usize].split_at(words);
-        (m.state.label, m.state.weight) = (*label, m.state.weight.saturating_mul(*weight));
-        for (word, [low, high]) in unassigned.iter().enumerate() {
-            m.state.mark_assigned(word, !(u64::from(*high) << 32 | u64::from(*low)));
-        }
-        writes.iter().for_each(|[slot, value]| m.state.write(*slot as usize, ValueId(*value)));
-        at += 3 + 2 * (words + writes.len());
-        let is_done = next(m);
-        m.state.undo(mark);
-        if is_done? {
-            return Ok(true);
-        }
-    }
-    m.state.label = outer;
-    Ok(false)
 }

@@ -1,7 +1,12 @@
 //! Building functions, and the operators `f[x]`, `DOMAIN` and `EXCEPT`.
 
-use super::{Eval, Failed, Machine};
+use std::sync::Arc;
+
+use super::{Closure, Code, Eval, Failed, Frame, Machine, Pattern, NOW};
 use crate::value::{Symbolic, ValueId};
+
+/// The index of the closure that [`Machine::add_update_closure`] adds.
+const UPDATE_CLOSURE: usize = 0;
 
 impl Machine {
     /// Pops the forced items of the stack from `start` on, and returns the function with this shape and these values.
@@ -99,11 +104,14 @@ impl Machine {
         if from == to {
             return new(self, function);
         }
+        if self.store.form(function) == Some(Symbolic::Function) {
+            return self.except_symbolic(function, [from, to], new);
+        }
         let function = self.explicit_function(function)?;
         let (shape, len) = (self.store.shape(function), self.store.len(function));
         let Some(at) = self.store.key_position(shape, len, self.stack[from]) else { return Ok(function) };
         let old = self.store.item(function, at);
-        let value = self.except(old, [from + 1, to], new)?;
+        let value = self.except(old, [from + 1, to], new).and_then(|value| self.force(value))?;
         if value == old {
             return Ok(function);
         }
@@ -111,5 +119,41 @@ impl Machine {
         self.stack.extend_from_slice(self.store.items(function));
         self.stack[start + at] = value;
         Ok(self.finish_function(shape, start))
+    }
+
+    /// Evaluates [`except`](Self::except) on a symbolic function. The result is symbolic too.
+    #[cold]
+    fn except_symbolic(
+        &mut self,
+        function: ValueId,
+        [from, to]: [usize; 2],
+        new: &impl Fn(&mut Self, ValueId) -> Eval,
+    ) -> Eval {
+        let (domain, key) = (self.store.item(function, 0), self.stack[from]);
+        if !self.contains(domain, key)? {
+            return Ok(function);
+        }
+        let old = self.apply(function, key)?;
+        let value = self.except(old, [from + 1, to], new).and_then(|value| self.force(value))?;
+        let items = [domain, ValueId::index(UPDATE_CLOSURE), ValueId::index(NOW), function, key, value];
+        Ok(self.store.symbolic(Symbolic::Function, &items))
+    }
+
+    /// Adds the closure of a symbolic function that differs from another at one key. It must be the first closure.
+    pub(super) fn add_update_closure(&mut self) {
+        self.locals.resize(4, ValueId::NONE);
+        let body = Code::new(|m| {
+            let [function, key, value, argument] = [0, 1, 2, 3].map(|local| m.locals[local]);
+            if argument == key {
+                Ok(value)
+            } else {
+                m.apply(function, argument)
+            }
+        });
+        let (pattern, captured) = (Pattern::Name(3), vec![0, 1, 2]);
+        self.closures.insert(
+            UPDATE_CLOSURE,
+            Arc::new(Closure { pattern, body, captured, cells: Vec::new(), frame: Frame::default() }),
+        );
     }
 }

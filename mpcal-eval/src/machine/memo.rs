@@ -93,6 +93,10 @@ const MAX_PAIRS: usize = 1 << 19;
 const MAX_BYTES: usize = 192 << 20;
 /// The number of entry pairs beyond which a lookup probably misses the processor's cache.
 const CACHED_PAIRS: usize = 1 << 12;
+/// The costs of using a table, in units of [work](Machine::work). Run time changes little when they are halved or doubled.
+const LOOKUP_WORK: u64 = 5;
+const CACHE_MISS_WORK: u64 = 8;
+const INSERTION_WORK: u64 = 12;
 /// The number of misses after which a table checks whether it pays.
 const PERIOD: u32 = 256;
 
@@ -157,8 +161,9 @@ impl Table {
     #[cold]
     fn review(&mut self, key_len: usize) {
         let (hits, misses) = (u64::from(self.hits), u64::from(self.misses));
-        let lookup = 2 + key_len as u64 / 6 + if self.entries.len() > CACHED_PAIRS { 5 } else { 0 };
-        if hits * self.miss_work / misses >= (hits + misses) * lookup + misses * 8 {
+        let lookup =
+            LOOKUP_WORK + key_len as u64 / 4 + if self.entries.len() > CACHED_PAIRS { CACHE_MISS_WORK } else { 0 };
+        if hits * self.miss_work / misses >= (hits + misses) * lookup + misses * INSERTION_WORK {
             self.strikes = self.strikes.saturating_sub(1);
         } else {
             self.pause = (self.hits.min(1 << 16) + self.misses) << self.strikes;
@@ -255,7 +260,7 @@ impl Machine {
         if is_action {
             hash = hash.wrapping_add(self.assigned_hash());
         }
-        self.work += 2;
+        self.work += LOOKUP_WORK;
         let table = &self.memo.tables[site.table];
         let Some(predictor) = &table.predictor else { return Err(hash) };
         let set = &self.memo.key_sets[usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
@@ -304,7 +309,7 @@ impl Machine {
         if table.misses >= PERIOD {
             table.review(key_len);
         }
-        self.work += 6;
+        self.work += INSERTION_WORK;
     }
 
     /// Updates the site's predictor with the `reads` of an evaluation, and returns the key set that it now predicts.

@@ -72,7 +72,7 @@ pub(crate) struct Registers {
     /// One bit for each variable that has no value yet in the next state.
     pub(crate) unassigned: Vec<u64>,
     /// One bit for each variable that a step must assign.
-    required: Vec<u64>,
+    pub(crate) required: Vec<u64>,
     /// The slots of the next state that have been written, each once.
     pub(crate) trail: Vec<u32>,
     is_written: Vec<bool>,
@@ -195,6 +195,16 @@ impl Registers {
         self.reads = self.reads.union(node.reads).union(node.reads.on_side(NEXT));
         let registers = &self.values[2 * node.slots.start as usize..2 * node.slots.end as usize];
         registers.as_chunks().0.iter().all(|[now, next]| now == next)
+    }
+
+    /// Returns `true` if a variable differs between the sides. Only that answer counts as a read, and only of the slot
+    /// that differs, so the caller's result must not depend on the answer `false`.
+    #[inline]
+    pub(crate) fn has_changed(&mut self, variable: usize) -> bool {
+        let mut registers = self.layout.nodes[variable].slots.clone().map(|slot| 2 * slot as usize);
+        let changed = registers.find(|now| self.values[*now] != self.values[now + NEXT]);
+        changed.into_iter().flat_map(|now| [now, now + NEXT]).for_each(|register| self.reads.insert(register));
+        changed.is_some()
     }
 
     /// Makes `fork` a step from the state that is being read, in which nothing is assigned.

@@ -9,6 +9,7 @@ use mpcal_values::Value;
 
 use super::digests::Digests;
 use super::Program;
+use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
 use crate::value::ValueId;
 
@@ -69,6 +70,38 @@ fn incomplete(m: &mut Machine, name: &str, prime: &str) -> Failed {
         .filter(|(at, _)| !m.state.is_assigned(*at));
     let missing: Vec<_> = missing.map(|(_, variable)| format!("`{variable}{prime}`")).collect();
     m.fail(format!("{name} gives no value to {}", missing.join(", ")))
+}
+
+impl Successors {
+    /// Appends the successors of the current state that the encoded solutions describe.
+    #[inline(always)]
+    fn decode(&mut self, m: &mut Machine, mut words: &[u32], labels: &[Label]) -> Eval<()> {
+        while !words.is_empty() {
+            let (solution, len) = Solution::decode(words, m.state.unassigned.len());
+            let Solution { label, weight, writes, .. } = solution;
+            words = &words[len..];
+            if solution.unassigned().zip(&m.state.required).any(|(unassigned, required)| unassigned & required != 0) {
+                solution
+                    .unassigned()
+                    .enumerate()
+                    .for_each(|(word, unassigned)| m.state.mark_assigned(word, !unassigned));
+                let Label { name, location, .. } = &labels[label as usize];
+                let failed = incomplete(m, &format!("the action {name}"), "'");
+                return Err(m.locate(failed, *location));
+            }
+            let start = self.changes.len() as u32;
+            for [slot, value] in writes {
+                if *value != m.state.values[2 * *slot as usize].0 {
+                    let id = export(m, ValueId(*value))
+                        .map_err(|failed| m.locate(failed, labels[label as usize].location))?;
+                    self.changes.push([m.state.layout.components[*slot as usize], id]);
+                    self.writes.push((*slot, ValueId(*value)));
+                }
+            }
+            self.list.push(Successor { label, weight, changes: start..self.changes.len() as u32 });
+        }
+        Ok(())
+    }
 }
 
 impl Evaluator {
@@ -175,31 +208,13 @@ impl Evaluator {
         self.found.changes.clear();
         self.found.writes.clear();
         let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return Ok(()) };
-        let found = RefCell::new(&mut self.found);
-        let emit = |m: &mut Machine| {
-            if !m.state.is_complete() {
-                let label = &labels[m.state.label as usize];
-                let failed = incomplete(m, &format!("the action {}", label.name), "'");
-                return Err(m.locate(failed, label.location));
-            }
-            let found = &mut **found.borrow_mut();
-            let start = found.changes.len() as u32;
-            for at in 0..m.state.trail.len() {
-                let slot = m.state.trail[at] as usize;
-                let value = m.state.values[2 * slot + NEXT];
-                if value != m.state.values[2 * slot] {
-                    found.changes.push([m.state.layout.components[slot], export(m, value)?]);
-                    found.writes.push((slot as u32, value));
-                }
-            }
-            found.list.push(Successor {
-                label: m.state.label,
-                weight: m.state.weight,
-                changes: start..found.changes.len() as u32,
-            });
-            m.check_size(found.list.len() as u64 / 4).map(|()| false)
-        };
-        self.machine.enter(|m| m.tick().and_then(|()| next.run(m, &emit))).map(drop)
+        let (m, found) = (&mut self.machine, &mut self.found);
+        m.memo.pending.clear();
+        let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, &COLLECT)));
+        let words = std::mem::take(&mut m.memo.pending);
+        let decoded = m.enter(|m| found.decode(m, &words, labels));
+        m.memo.pending = words;
+        decoded.and(computed.map(drop))
     }
 
     /// Returns the result of the last [`compute_successors`](Self::compute_successors).
