@@ -49,6 +49,8 @@ pub enum ErrorKind {
     Evaluation,
     /// The condition of an `Assert` is false.
     Assertion,
+    /// A recursion is too deep. The error is reported even if it occurs in a value that is never used.
+    Recursion,
     /// The evaluation was abandoned because of a time limit, an interrupt or the memory budget.
     Stopped,
 }
@@ -87,6 +89,8 @@ pub(crate) struct Machine {
     /// The cached value of each constant term that was too expensive to evaluate during compilation.
     pub(crate) constants: Vec<ValueId>,
     pub(crate) closures: Vec<Arc<Closure>>,
+    /// The number of closures that are running. A closure may call a subroutine that is already running.
+    pub(crate) closure_depth: u32,
     pub(crate) state: Registers,
     /// Registers that nested uses of `ENABLED` have finished with.
     spare_states: Vec<Registers>,
@@ -130,6 +134,7 @@ impl Machine {
             saved_cells: Vec::new(),
             constants: Vec::new(),
             closures: Vec::new(),
+            closure_depth: 0,
             state: Registers::new(Arc::new(Layout::new(Vec::new(), &[]))),
             spare_states: Vec::new(),
             memo: MemoTables::default(),
@@ -219,14 +224,15 @@ impl Machine {
         self.error.take().expect("a failure records its error")
     }
 
-    /// Runs `work` and returns its error, if any, by value. An abandoned evaluation is not caught.
+    /// Runs `work` and returns its error, if any, by value. An abandoned evaluation and a
+    /// runaway recursion are not caught.
     #[inline]
     pub(crate) fn catch<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Eval<Result<T, Error>> {
         let depth = self.stack.len();
         match work(self) {
             Ok(value) => Ok(Ok(value)),
             Err(failed) => match self.take_error(failed) {
-                error if error.kind == ErrorKind::Stopped => Err(self.raise(error)),
+                error if matches!(error.kind, ErrorKind::Stopped | ErrorKind::Recursion) => Err(self.raise(error)),
                 error => {
                     self.stack.truncate(depth);
                     Ok(Err(error))
@@ -275,8 +281,12 @@ impl Machine {
     /// Counts one unit of work like [`tick`](Self::tick), and fails if the evaluation has used too much stack.
     #[inline]
     pub(crate) fn descend(&mut self) -> Eval<()> {
-        if self.stack_base.abs_diff(stack_address()) > MAX_STACK_BYTES {
-            return Err(self.fail("the recursion is too deep for the stack: check that it has a base case"));
+        let saved = size_of_val(&self.saved_locals[..]) + size_of_val(&self.saved_cells[..]);
+        if self.stack_base.abs_diff(stack_address()).max(saved / 2) > MAX_STACK_BYTES {
+            return Err(self.fail_as(
+                ErrorKind::Recursion,
+                "the recursion is too deep for the stack: check that it has a base case",
+            ));
         }
         self.tick()
     }

@@ -12,7 +12,7 @@ mod store;
 mod text;
 
 pub(crate) use self::names::Names;
-pub(crate) use self::shared::{SharedStore, SharedValues};
+pub(crate) use self::shared::{SharedStore, SharedValues, Unstorable};
 pub(crate) use self::store::{Store, Symbolic};
 
 /// A value in a [`Store`]: a three-bit tag and a payload.
@@ -35,6 +35,9 @@ pub(crate) enum Kind {
     /// A reference to a function that is stored in several slots of the state.
     Place,
 }
+
+/// The deepest nesting of a value that a step may add to a state. The limit keeps recursion over values within the stack.
+pub(crate) const MAX_DEPTH: usize = 20_000;
 
 const PAYLOAD_BITS: u32 = 29;
 const PAYLOAD_MASK: u32 = (1 << PAYLOAD_BITS) - 1;

@@ -25,6 +25,7 @@ pub(super) struct Summary {
     pub(super) is_impure: bool,
     /// `true` if a part is evaluated in the next state, even inside `ENABLED`.
     pub(super) has_prime: bool,
+    pub(super) has_enabled: bool,
     /// `true` if the term contains a loop or a recursion.
     pub(super) has_loop: bool,
     /// `true` if the term reads a local that is assigned at run time. Only a scope can set this.
@@ -34,6 +35,9 @@ pub(super) struct Summary {
 }
 
 const MAX_SIZE: u32 = 1000;
+
+/// The number of calls and `LET` definitions that the strictness analysis follows.
+const MAX_STRICTNESS_DEPTH: u32 = 4;
 
 impl Summary {
     pub(super) fn is_constant(self) -> bool {
@@ -45,6 +49,7 @@ impl Summary {
             level: self.level.max(other.level),
             is_impure: self.is_impure || other.is_impure,
             has_prime: self.has_prime || other.has_prime,
+            has_enabled: self.has_enabled || other.has_enabled,
             has_loop: self.has_loop || other.has_loop,
             has_locals: self.has_locals || other.has_locals,
             size: (self.size + other.size).min(MAX_SIZE),
@@ -230,7 +235,12 @@ impl Analysis {
                 callee => callee.join(node),
             },
             TermKind::Builtin(Builtin::Enabled, _) => {
-                return Summary { level: Level::State, has_loop: true, ..parts.join(primed(Level::State)) }
+                return Summary {
+                    level: Level::State,
+                    has_loop: true,
+                    has_enabled: true,
+                    ..parts.join(primed(Level::State))
+                }
             }
             TermKind::Builtin(
                 Builtin::Prime
@@ -268,6 +278,46 @@ impl Analysis {
 
     pub(super) fn is_reused(&self, id: LocalId) -> bool {
         self.reused.contains(&id)
+    }
+
+    /// Returns `true` if every evaluation of `term` evaluates the name `id`. `depth` is the number of calls that the
+    /// analysis has followed.
+    pub(super) fn is_strict(&mut self, spec: &Spec, term: &Term, id: LocalId, depth: u32) -> bool {
+        if depth > MAX_STRICTNESS_DEPTH || self.term(spec, term).free.binary_search(&id).is_err() {
+            return false;
+        }
+        let mut strict = |term: &Term| self.is_strict(spec, term, id, depth);
+        match &term.kind {
+            TermKind::Local(used, _) => *used == id,
+            TermKind::Builtin(Builtin::If, parts) => strict(&parts[0]) || strict(&parts[1]) && strict(&parts[2]),
+            TermKind::Builtin(Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Assert, parts) => {
+                strict(&parts[0])
+            }
+            TermKind::Builtin(_, parts) => parts.iter().any(strict),
+            TermKind::Record(fields) | TermKind::RecordSet(fields) => fields.iter().any(|(_, value)| strict(value)),
+            TermKind::Case(arms, _) => strict(&arms[0].0),
+            TermKind::Except(base, _) => strict(base),
+            TermKind::ForAll(binders, _)
+            | TermKind::Exists(binders, _)
+            | TermKind::Map(binders, _)
+            | TermKind::Function(binders, _) => strict(&binders[0].set),
+            TermKind::Choose(binder, _) | TermKind::Filter(binder, _) => strict(&binder.set),
+            TermKind::Let(definitions, body) => {
+                strict(body)
+                    || definitions.iter().any(|(name, definition)| {
+                        self.is_strict(spec, &definition.body, id, depth)
+                            && self.is_strict(spec, body, *name, depth + 1)
+                    })
+            }
+            TermKind::Call(callee, arguments) => {
+                let callee = &spec.definitions[callee.0 as usize];
+                arguments.iter().zip(&callee.parameters).any(|(argument, parameter)| {
+                    self.is_strict(spec, argument, id, depth)
+                        && self.is_strict(spec, &callee.body, parameter.id, depth + 1)
+                })
+            }
+            TermKind::Literal(_) | TermKind::Variable(_) | TermKind::Lambda(..) | TermKind::Unsupported(_) => false,
+        }
     }
 
     pub(super) fn term(&mut self, spec: &Spec, term: &Term) -> Rc<TermFacts> {

@@ -4,7 +4,7 @@
 
 use super::action::{Action, Goal};
 use super::builtins::push_forced;
-use super::scope::emptying;
+use super::scope::{emptying, MAX_UNFOLDED_CELLS};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine, NEXT};
 use crate::spec::{Builtin, TermKind};
@@ -66,7 +66,7 @@ impl<'s> Compiler<'s> {
     /// Compiles the formula `t`, which equates `variable` with `value`.
     pub(super) fn assignment(&mut self, t: Scoped<'s>, variable: usize, value: Scoped<'s>, goal: Goal) -> Code {
         let update = (goal != Goal::Initial && variable < self.spec.variables.len())
-            .then(|| self.update_in_place(variable, value))
+            .then(|| self.update_in_place(variable, value, &mut { MAX_UNFOLDED_CELLS }))
             .flatten();
         let value = self.value(value);
         Code::at(t.term.location, move |m| {
@@ -85,12 +85,12 @@ impl<'s> Compiler<'s> {
 
     /// Compiles code that changes the next value of `variable` from its current value to `value`. Returns `None` unless
     /// `value` is the variable, an `EXCEPT` of it, or a choice with such a branch.
-    fn update_in_place(&mut self, variable: usize, value: Scoped<'s>) -> Option<Code> {
+    fn update_in_place(&mut self, variable: usize, value: Scoped<'s>, budget: &mut u32) -> Option<Code> {
         let (code, cells) = self.with_cells(|own| {
-            let t = own.head(value);
+            let t = own.head_within(value, budget);
             own.count_term(t).ok()?;
             let branch = &mut |own: &mut Self, t: Scoped<'s>| {
-                own.update_in_place(variable, t).unwrap_or_else(|| {
+                own.update_in_place(variable, t, budget).unwrap_or_else(|| {
                     let value = own.value(t);
                     Code::new(move |m| {
                         value.run(m).and_then(|value| m.write_node(variable, value)).map(|()| ValueId::TRUE)
@@ -102,7 +102,8 @@ impl<'s> Compiler<'s> {
                 TermKind::Builtin(Builtin::If, operands) => Some(own.conditional(t, operands, branch)),
                 TermKind::Case(arms, other) => Some(own.case(t, arms, other.as_deref(), branch)),
                 TermKind::Except(base, updates) => {
-                    let (base, updates) = (own.update_in_place(variable, t.with(base))?, own.updates(updates, t.scope));
+                    let (base, updates) =
+                        (own.update_in_place(variable, t.with(base), budget)?, own.updates(updates, t.scope));
                     let depth = updates.iter().map(|update| update.keys.len()).max().unwrap_or(0);
                     own.update_depths[variable] = own.update_depths[variable].max(depth);
                     Some(Code::at(t.term.location, move |m| {

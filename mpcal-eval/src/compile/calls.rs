@@ -13,7 +13,7 @@ use super::analysis::{address, is_loop, Level};
 use super::scope::{Binding, Callee};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, ErrorKind, Eval, Frame, Machine};
-use crate::spec::{Term, TermKind};
+use crate::spec::{LocalId, Term, TermKind};
 
 /// The inlined size above which an operator becomes a subroutine.
 const MAX_INLINED_SIZE: u32 = 30;
@@ -56,7 +56,7 @@ impl<B> Subroutine<B> {
             m.stack.truncate(start);
             work(m, body)
         };
-        if self.is_recursive {
+        if self.is_recursive || m.closure_depth > 0 {
             m.descend()?;
             m.work += 2;
             frame.preserve(m, enter)
@@ -110,20 +110,30 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if a call of a non-recursive operator should use a subroutine, and doing so keeps its meaning.
     fn is_worth_sharing(&mut self, t: Scoped<'s>, callee: &Callee<'s>, arguments: &'s [Term]) -> bool {
         let body = self.analysis.term(self.spec, callee.body.term).summary;
-        let may_be_evaluated = |argument: &'s Term| {
+        let may_be_evaluated = |(argument, parameter): (&'s Term, &LocalId)| {
             let summary = self.summary(t.with(argument));
             let is_operator = matches!(argument.kind, TermKind::Lambda(..));
-            !is_operator && !summary.is_impure && (!body.has_prime || summary.level == Level::Constant)
+            // An expensive argument is evaluated only if the operator would evaluate it anyway.
+            let is_needed = !summary.has_loop || self.analysis.is_strict(self.spec, callee.body.term, *parameter, 0);
+            !is_operator
+                && !summary.is_impure
+                && is_needed
+                && !body.has_enabled
+                && (!body.has_prime || summary.level == Level::Constant)
         };
         let is_top_level = matches!(t.term.kind, TermKind::Call(..));
-        let is_shareable = callee.definition.is_some() && arguments.iter().all(may_be_evaluated);
+        let is_shareable =
+            callee.definition.is_some() && arguments.iter().zip(&*callee.parameters).all(may_be_evaluated);
         // A `LET` operator may get its primes from the names around it.
         is_shareable && body.size > MAX_INLINED_SIZE && (is_top_level || !self.summary(t).has_prime)
     }
 
     /// Decides how the arguments of a call are passed. Arguments at or above the level `by_name` are not evaluated.
     fn plan(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term], by_name: Level) -> CallPlan<'s> {
-        let has_prime = self.analysis.term(self.spec, callee.body.term).summary.has_prime || by_name < Level::Action;
+        let body = self.analysis.term(self.spec, callee.body.term).summary;
+        let has_prime = body.has_prime || by_name < Level::Action;
+        // `ENABLED` gives the primed variables of an argument other values.
+        let by_name = if body.has_enabled { by_name.min(Level::Action) } else { by_name };
         let (mut key, mut has_scope) = (vec![address(callee.body.term)], false);
         if let TermKind::Local(id, _) = &t.term.kind {
             key.push(self.scopes.find(*id, t.scope));
@@ -192,7 +202,13 @@ impl<'s> Compiler<'s> {
     }
 
     fn evaluated_arguments(&mut self, plan: &CallPlan<'s>) -> Vec<Code> {
-        plan.arguments.iter().filter(|(_, is_by_name)| !is_by_name).map(|(argument, _)| self.value(*argument)).collect()
+        let has_enabled = self.analysis.term(self.spec, plan.callee.body.term).summary.has_enabled;
+        let compile = |(argument, _): &(Scoped<'s>, bool)| match self.value(*argument) {
+            // A place refers to a side of the step, and `ENABLED` changes the meaning of the sides.
+            code if has_enabled => Code::new(move |m| code.forced(m)),
+            code => code,
+        };
+        plan.arguments.iter().filter(|(_, is_by_name)| !is_by_name).map(compile).collect()
     }
 
     fn call_subroutine(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term]) -> Code {

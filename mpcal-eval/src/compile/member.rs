@@ -1,5 +1,6 @@
 //! Membership tests that follow the syntax of the set, so that the set is never built.
 
+use super::scope::MAX_UNFOLDED_CELLS;
 use super::{Compiler, Scoped};
 use crate::machine::Code;
 use crate::spec::{Builtin, Dialect, TermKind};
@@ -59,12 +60,12 @@ impl<'s> Compiler<'s> {
     /// syntax gives no better test than building it.
     fn member_or_value(&mut self, set: Scoped<'s>) -> Result<(u32, Code), Code> {
         let local = self.new_local();
-        self.structural_member(set, local).map(|test| (local, test))
+        self.structural_member(set, local, &mut { MAX_UNFOLDED_CELLS }).map(|test| (local, test))
     }
 
     /// Compiles the test of whether the value of the local `element` is in `set`.
-    pub(super) fn member(&mut self, set: Scoped<'s>, element: u32) -> Code {
-        self.structural_member(set, element).unwrap_or_else(|code| {
+    fn member(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Code {
+        self.structural_member(set, element, budget).unwrap_or_else(|code| {
             Code::at(set.term.location, move |m| {
                 let set = code.run(m)?;
                 m.contains(set, m.locals[element as usize]).map(ValueId::boolean)
@@ -72,7 +73,7 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    fn structural_member(&mut self, set: Scoped<'s>, element: u32) -> Result<Code, Code> {
+    fn structural_member(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Result<Code, Code> {
         let mut value = None;
         if self.summary(set).is_constant() {
             match self.value(set) {
@@ -81,19 +82,19 @@ impl<'s> Compiler<'s> {
             }
         }
         let (test, cells) = self.with_cells(|own| {
-            let head = own.head(set);
-            own.count_term(head).ok().and_then(|()| own.member_of_form(head, element))
+            let head = own.head_within(set, budget);
+            own.count_term(head).ok().and_then(|()| own.member_of_form(head, element, budget))
         });
         test.map(|test| super::scope::emptying(cells, test)).ok_or_else(|| value.unwrap_or_else(|| self.value(set)))
     }
 
-    fn member_of_form(&mut self, set: Scoped<'s>, element: u32) -> Option<Code> {
+    fn member_of_form(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Option<Code> {
         let (location, value) = (set.term.location, Code::Local(element));
         Some(match &set.term.kind {
             TermKind::Filter(binder, body) => {
                 let mut scope = set.scope;
                 let (is_member, pattern) =
-                    (self.member(set.with(&binder.set), element), self.pattern(binder, &mut scope));
+                    (self.member(set.with(&binder.set), element, budget), self.pattern(binder, &mut scope));
                 let body = self.value(Scoped { term: body, scope });
                 Code::at(location, move |m| {
                     if !is_member.truth(m)? {
@@ -117,7 +118,7 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Builtin(Builtin::Union, sets) => {
-                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element));
+                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element, budget));
                 // TLC may test the operands in the other order, so an error counts only if neither has the element.
                 Code::at(location, move |m| match m.catch(|m| one.truth(m))? {
                     Ok(true) => Ok(ValueId::TRUE),
@@ -127,7 +128,7 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Builtin(operator @ (Builtin::Intersection | Builtin::Difference), sets) => {
-                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element));
+                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element, budget));
                 let expected = *operator == Builtin::Intersection;
                 Code::at(location, move |m| Ok(ValueId::boolean(one.truth(m)? && other.truth(m)? == expected)))
             }
@@ -144,10 +145,10 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Builtin(Builtin::BigUnion, sets) => {
-                let sets = self.head(set.with(&sets[0]));
+                let sets = self.head_within(set.with(&sets[0]), budget);
                 let TermKind::Map(binders, body) = &sets.term.kind else { return None };
                 let (bounds, body) = self.bounds(sets, binders, body);
-                let is_member = self.member(body, element);
+                let is_member = self.member(body, element, budget);
                 Code::at(location, move |m| bounds.any(m, |m| is_member.truth(m)).map(ValueId::boolean))
             }
             _ => return None,

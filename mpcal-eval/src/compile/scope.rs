@@ -43,6 +43,9 @@ pub(super) struct Facts {
     pub(super) cells: Vec<u32>,
 }
 
+/// The number of thunks with cells that one membership test or assignment may unfold.
+pub(super) const MAX_UNFOLDED_CELLS: u32 = 8;
+
 /// The meaning of a local name.
 #[derive(Clone)]
 pub(super) enum Binding<'s> {
@@ -250,8 +253,9 @@ impl<'s> Compiler<'s> {
     /// Replaces the binding with this index by a thunk for the name `id`.
     fn make_thunk(&mut self, index: usize, id: LocalId, body: Scoped<'s>, uncached: Level) {
         let is_trivial = matches!(body.term.kind, TermKind::Literal(_) | TermKind::Variable(_));
-        let is_cached =
-            self.analysis.is_reused(id) && !is_trivial && (uncached == Level::Temporal || self.level(body) < uncached);
+        let is_cached = self.analysis.is_reused(id)
+            && !is_trivial
+            && (uncached == Level::Temporal || uncached > Level::Constant && self.level(body) < uncached);
         let cell = is_cached.then(|| self.new_cell());
         self.scopes.open.extend(cell.map(|_| index));
         self.scopes.bindings[index].0 = Binding::Thunk(Thunk { body, epoch: self.scopes.epoch, cell, code: None });
@@ -293,6 +297,12 @@ impl<'s> Compiler<'s> {
             }
         }
         let cells = self.machine.cells.len() as u32;
+        if is_cyclic {
+            // A thunk may refer to a later one, so each must exist before the level of any is computed.
+            for (at, (id, definition)) in definitions.iter().enumerate().filter(|(at, _)| is_thunk(*at)) {
+                self.make_thunk(first + at, *id, Scoped { term: &definition.body, scope }, Level::Constant);
+            }
+        }
         for (at, (id, definition)) in definitions.iter().enumerate().filter(|(at, _)| is_thunk(*at)) {
             self.make_thunk(first + at, *id, Scoped { term: &definition.body, scope }, uncached);
         }
@@ -339,8 +349,22 @@ impl<'s> Compiler<'s> {
     }
 
     /// Unfolds a term until its form is visible. Stops at a term that must be evaluated as a whole because of its effects.
-    pub(super) fn head(&mut self, mut t: Scoped<'s>) -> Scoped<'s> {
+    pub(super) fn head(&mut self, t: Scoped<'s>) -> Scoped<'s> {
+        self.head_within(t, &mut { u32::MAX })
+    }
+
+    /// Unfolds a term like [`head`](Self::head), for code that uses only the term's form. A thunk with a cell is compiled
+    /// again each time that it is unfolded, so this happens only a few times for each `budget`.
+    pub(super) fn head_within(&mut self, mut t: Scoped<'s>, budget: &mut u32) -> Scoped<'s> {
         loop {
+            let binding = match &t.term.kind {
+                TermKind::Local(id, _) => Some(self.scopes.binding(self.scopes.find(*id, t.scope))),
+                _ => None,
+            };
+            if matches!(binding, Some(Binding::Thunk(Thunk { cell: Some(_), .. }))) {
+                let Some(left) = budget.checked_sub(1) else { return t };
+                *budget = left;
+            }
             let is_shared = match &t.term.kind {
                 TermKind::Call(id, arguments) => arguments.is_empty() && self.analysis.definition(*id).is_impure,
                 TermKind::Local(_, arguments) => arguments.is_empty() && self.summary(t).is_impure,

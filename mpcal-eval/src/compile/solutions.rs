@@ -60,12 +60,13 @@ pub(super) fn memoized(m: &mut Machine, site: &Site, action: &Action, next: Cont
     if m.skips(site) || !m.state.trail.is_empty() || m.memo.is_tracing {
         return action.run(m, next);
     }
-    let offset = m.look_up(site, true).or_else(|hash| record(m, site, hash, action))? as usize;
+    let is_collecting = std::ptr::addr_eq(next, &COLLECT) && m.state.weight == 1;
+    let offset = m.look_up(site, true).or_else(|hash| record(m, site, hash, action, is_collecting))? as usize;
     if offset == 0 {
         return Ok(false);
     }
     let words = offset + 1..offset + 1 + m.memo.outcomes[offset] as usize;
-    if std::ptr::addr_eq(next, &COLLECT) && m.state.weight == 1 {
+    if is_collecting {
         m.memo.pending.extend_from_slice(&m.memo.outcomes[words]);
         return check_pending(m);
     }
@@ -73,13 +74,16 @@ pub(super) fn memoized(m: &mut Machine, site: &Site, action: &Action, next: Cont
 }
 
 /// Enumerates `action`, stores its solutions, and returns their offset in the memo tables' outcomes, or 0 for none.
-fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action) -> Eval<u32> {
+/// If that fails and `is_collecting` is `true`, the solutions before the error stay pending.
+fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action, is_collecting: bool) -> Eval<u32> {
     let (lookup, start) = (m.begin(hash), m.memo.pending.len());
     let weight = std::mem::replace(&mut m.state.weight, 1);
     let result = action.run(m, &COLLECT);
     m.state.weight = weight;
     let offset = result.map(|_| m.memo.store_pending(start));
-    m.memo.pending.truncate(start);
+    if offset.is_ok() || !is_collecting {
+        m.memo.pending.truncate(start);
+    }
     m.end(site, lookup, offset.as_ref().ok().copied(), true);
     offset
 }

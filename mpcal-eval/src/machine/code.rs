@@ -191,11 +191,12 @@ impl Machine {
             self.saved_cells.push(std::mem::replace(&mut self.cells[*cell as usize], LazyCell::EMPTY));
         }
         let side = std::mem::replace(&mut self.state.side, side);
+        self.closure_depth += 1;
         let result = closure.frame.preserve(self, |m| {
             closure.pattern.bind(m, argument)?;
             closure.body.run(m)
         });
-        self.state.side = side;
+        (self.state.side, self.closure_depth) = (side, self.closure_depth - 1);
         for (local, value) in closure.captured.iter().zip(self.saved_locals.drain(locals..)) {
             self.locals[*local as usize] = value;
         }

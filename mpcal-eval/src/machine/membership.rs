@@ -50,7 +50,8 @@ impl Machine {
                 self.contains(set, element)
             };
         };
-        if !(element.is_set() || element.is_function()) || self.store.reads_state(set) {
+        if !(element.is_set() || element.is_function()) || self.store.reads_state(set) || self.store.has_nested_closures
+        {
             return self.matches(set, form, element);
         }
         let compute = |m: &mut Self| m.matches(set, form, element).map(ValueId::boolean);

@@ -9,6 +9,9 @@ use crate::value::{Kind, Symbolic, ValueId};
 /// The size up to which an interval is explicit, and up to which a set operator forces a symbolic operand.
 const SMALL_SET: u64 = 64;
 
+/// The size up to which a set operator forces the symbolic result of another, so that repeated operations do not nest.
+const SMALL_COMBINATION: u64 = 4096;
+
 /// An operation whose results the [`OperationCache`] holds.
 #[derive(Clone, Copy)]
 pub(crate) enum Operation {
@@ -122,7 +125,12 @@ impl Machine {
     #[inline]
     fn operand(&mut self, value: ValueId) -> Eval {
         let set = self.as_set(value)?;
-        if !set.is_set() && self.size(set).is_at_most(SMALL_SET) {
+        let limit = match self.store.form(set) {
+            None => return Ok(set),
+            Some(Symbolic::Union | Symbolic::Intersection | Symbolic::Difference) => SMALL_COMBINATION,
+            Some(_) => SMALL_SET,
+        };
+        if self.size(set).is_at_most(limit) {
             return self.explicit_set(set);
         }
         Ok(set)

@@ -74,7 +74,10 @@ impl Machine {
             Symbolic::Product if sizes(1).any(|size| size == Size::Exactly(0)) => Size::Exactly(0),
             Symbolic::Product => sizes(1).fold(Size::Exactly(1), |all, size| all.combine(size, u64::saturating_mul)),
             Symbolic::Sequences if self.size(items[0]) == Size::Exactly(0) => Size::Exactly(1),
-            Symbolic::Union => sizes(0).fold(Size::AtMost(0), |all, size| all.combine(size, u64::saturating_add)),
+            Symbolic::Union => {
+                let add = |all: Size, size| (size != Size::Infinite).then(|| all.combine(size, u64::saturating_add));
+                sizes(0).try_fold(Size::AtMost(0), add).unwrap_or(Size::Infinite)
+            }
             Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => self.size(items[0]).inexact(),
             Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe | Symbolic::Sequences => {
                 Size::Infinite
@@ -110,11 +113,25 @@ impl Machine {
         if let Some(explicit) = self.store.forced(value) {
             return Ok(explicit);
         }
-        match self.size(if form == Symbolic::Function { self.store.item(value, 0) } else { value }) {
-            Size::Infinite => Ok(value),
-            Size::Exactly(count) if count > MAX_ELEMENTS => Ok(value),
-            _ if form == Symbolic::Function => self.tabulate(value),
-            _ => self.explicit_set(value),
+        if self.is_too_large(if form == Symbolic::Function { self.store.item(value, 0) } else { value }) {
+            self.store.has_nested_closures |= self.store.reads_state(value);
+            Ok(value)
+        } else if form == Symbolic::Function {
+            self.tabulate(value)
+        } else {
+            self.explicit_set(value)
+        }
+    }
+
+    /// Returns `true` if a set is infinite, or certainly has too many elements to be built.
+    fn is_too_large(&self, set: ValueId) -> bool {
+        match self.size(set) {
+            Size::Infinite => true,
+            Size::Exactly(count) => count > MAX_ELEMENTS,
+            Size::AtMost(count) => {
+                let is_union = count > MAX_ELEMENTS && self.store.form(set) == Some(Symbolic::Union);
+                is_union && self.store.items(set).iter().any(|part| self.is_too_large(*part))
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use super::digests::Digests;
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
-use crate::value::ValueId;
+use crate::value::{Unstorable, ValueId, MAX_DEPTH};
 
 /// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
 const MAX_GROWTH: u64 = 600 << 20;
@@ -55,9 +55,10 @@ struct Successors {
 
 #[inline(always)]
 fn export(m: &mut Machine, value: ValueId) -> Eval<u32> {
-    m.shared.export(&mut m.store, value).map_err(|parts| match parts {
-        (one, Some(other)) => m.incomparable(one, other),
-        (one, None) => m.unstorable(one),
+    m.shared.export(&mut m.store, value).map_err(|reason| match reason {
+        Unstorable::Incomparable(one, other) => m.incomparable(one, other),
+        Unstorable::Symbolic(part) => m.unstorable(part),
+        Unstorable::TooDeep => m.fail(format!("a variable's value is nested more than {MAX_DEPTH} levels deep")),
     })
 }
 

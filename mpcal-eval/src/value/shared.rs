@@ -9,7 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::heap::Heap;
-use super::{Kind, Store, Symbolic, ValueId, BOXED, FUNCTION, PLACE, SET};
+use super::{Kind, Store, Symbolic, ValueId, BOXED, FUNCTION, MAX_DEPTH, PLACE, SET};
 use crate::spec::Dialect;
 
 type SharedHeap = Heap<2>;
@@ -28,8 +28,15 @@ pub(crate) struct SharedValues {
     local: Vec<ValueId>,
 }
 
-/// The reason why a value cannot be part of a state: one part that is not explicit, or two incomparable parts.
-pub(crate) type Unstorable = (ValueId, Option<ValueId>);
+/// The reason why a value cannot be part of a state.
+pub(crate) enum Unstorable {
+    /// This part is infinite or too large to build.
+    Symbolic(ValueId),
+    /// A set has these two parts, which TLC cannot compare.
+    Incomparable(ValueId, ValueId),
+    /// The value is nested more than [`MAX_DEPTH`] levels deep.
+    TooDeep,
+}
 
 impl SharedStore {
     /// The size in bytes beyond which the store must not grow. It leaves room for the values that are added between two
@@ -92,7 +99,7 @@ impl SharedValues {
     fn export_new(&mut self, store: &mut Store, value: ValueId) -> Result<u32, Unstorable> {
         let Self { store: shared, local } = self;
         let mut heap = shared.heap.lock();
-        let id = export(&mut heap, local, store, value, &mut Vec::new());
+        let id = export(&mut heap, local, store, value, &mut Vec::new(), 0);
         shared.bytes.store(heap.bytes(), Ordering::Relaxed);
         id.map(|id| id.0)
     }
@@ -126,30 +133,34 @@ fn export(
     store: &mut Store,
     value: ValueId,
     scratch: &mut Vec<ValueId>,
+    depth: usize,
 ) -> Result<ValueId, Unstorable> {
     if value.is_immediate() || value == ValueId::SEQUENCE {
         return Ok(value);
     }
     if value.is_lazy() && store.form(value) != Some(Symbolic::Unsplit) {
-        return Err((value, None));
+        return Err(Unstorable::Symbolic(value));
     }
     if store.heap.link(value) != ValueId::NONE {
         return Ok(store.heap.link(value));
+    }
+    if depth > MAX_DEPTH {
+        return Err(Unstorable::TooDeep);
     }
     if value.tag() == SET && store.dialect == Dialect::Tlc {
         // TLC sorts a set when it fingerprints a state. If any two elements are incomparable, two neighbours are.
         let mut pairs = store.items(value).windows(2);
         if let Some((one, other)) = pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1])) {
-            return Err((one, Some(other)));
+            return Err(Unstorable::Incomparable(one, other));
         }
     }
     let (start, mut shape) = (scratch.len(), store.heap.shape(value));
     if value.kind() == Kind::Function {
-        shape = export(heap, local, store, shape, scratch)?;
+        shape = export(heap, local, store, shape, scratch, depth + 1)?;
     }
     for at in 0..store.len(value) {
         let item = store.item(value, at);
-        let item = if value.tag() == BOXED { item } else { export(heap, local, store, item, scratch)? };
+        let item = if value.tag() == BOXED { item } else { export(heap, local, store, item, scratch, depth + 1)? };
         scratch.push(item);
     }
     let shared = heap.intern(value.tag(), shape, &scratch[start..]);

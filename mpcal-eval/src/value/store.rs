@@ -13,6 +13,8 @@ pub(crate) struct Store {
     pub(super) heap: Heap<0>,
     pub(crate) names: Arc<Names>,
     pub(crate) dialect: Dialect,
+    /// `true` once a symbolic value that reads the state may have been put into an explicit collection.
+    pub(crate) has_nested_closures: bool,
     /// The set `{}`.
     pub(crate) empty_set: ValueId,
     /// The sequence `<<>>`.
@@ -84,7 +86,7 @@ impl Store {
         let mut heap = Heap::new();
         let empty_set = heap.intern(SET, ValueId::NONE, &[]);
         let empty_sequence = heap.intern(FUNCTION, ValueId::SEQUENCE, &[]);
-        Self { heap, names, dialect, empty_set, empty_sequence }
+        Self { heap, names, dialect, has_nested_closures: false, empty_set, empty_sequence }
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -230,6 +232,7 @@ impl Store {
     pub(crate) fn reads_state(&self, value: ValueId) -> bool {
         match value.tag() {
             SYMBOLIC => self.heap.shape(value).0 & READS_STATE != 0,
+            SET | FUNCTION => self.has_nested_closures,
             _ => value.is_lazy() && value != ValueId::SEQUENCE,
         }
     }
