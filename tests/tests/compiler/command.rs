@@ -186,7 +186,7 @@ fn a_saved_file_is_checked_again() {
     let mut expect_line =
         |outcome: &str| assert!(lines.any(|line| line.starts_with(outcome)), "`{outcome}` was not printed");
     expect_line("no errors");
-    fs::write(directory.path().join("macros.tla"), valid.replace("--mpcal", "mpcal")).unwrap();
+    fs::write(directory.path().join("macros.tla"), valid.replace(":=", ":= :=")).unwrap();
     expect_line("there are errors");
     fs::write(directory.path().join("macros.tla"), &valid).unwrap();
     expect_line("no errors");

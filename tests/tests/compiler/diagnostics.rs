@@ -36,7 +36,9 @@ fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
         .map(|d| (d["code"].as_str().unwrap_or_default().to_owned(), d["primary"]["line"].as_u64().unwrap_or_default()))
         .collect();
     let human = mpcal(&[]);
-    let report = String::from_utf8_lossy(&human.stderr);
+    // `verify` prints no blank line between the compiler's warnings and an error that it finds later.
+    let report = String::from_utf8_lossy(&human.stderr).replace("\n\nerror[", "\nerror[");
+    let report = report.replace("\nerror[", "\n\nerror[");
     let code = |part: &str| part.split(['[', ']']).nth(1).unwrap_or_default().to_owned();
     let parts: Vec<_> = report.trim_end_matches('\n').split("\n\n").filter(|part| is_relevant(&code(part))).collect();
     let report = parts.join("\n\n") + "\n";
