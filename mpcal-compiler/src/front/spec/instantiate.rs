@@ -4,7 +4,7 @@
 //! which it is used. Instances that substitute nothing in the definition's module are first removed from the end of
 //! the chain, so that such definitions are shared.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use mpcal_eval::spec::{
     Binder, Builtin, Definition, DefinitionId, LocalId, Location, Parameter, Term, TermKind, Update,
@@ -52,7 +52,8 @@ pub(super) struct Instantiator<'p> {
     root: ModuleId,
     variables: HashMap<Symbol, usize>,
     contexts: Vec<Context>,
-    children: HashMap<(ContextId, InstanceId), ContextId>,
+    /// The context for each parent and instance. The third part is the operator, if it has a context of its own.
+    children: HashMap<(ContextId, InstanceId, Option<EntityId>), ContextId>,
     trimmed: HashMap<(ContextId, ModuleId), ContextId>,
     /// The copy of each definition, and the definition for each substitution of a constant or variable.
     ids: HashMap<(ContextId, EntityId), DefinitionId>,
@@ -254,7 +255,11 @@ impl<'p> Instantiator<'p> {
                 EntityKind::Import(instance, inner) => {
                     let through = &program.instances[*instance];
                     call.leading.extend(call.arguments.drain(..through.captured.len() + through.parameters.len()));
-                    let Some(child) = self.child(call.context, *instance) else { return invalid() };
+                    // An `ENABLED` in the operator must not quantify over the instance's variables in its arguments.
+                    let is_separate = !call.arguments.is_empty() && merges_variables(program, *instance);
+                    let Some(child) = self.child(call.context, *instance, is_separate.then_some(*inner)) else {
+                        return invalid();
+                    };
                     (call.context, entity) = (child, *inner);
                 }
                 EntityKind::Constant | EntityKind::Variable => return self.declaration(entity, call),
@@ -282,7 +287,8 @@ impl<'p> Instantiator<'p> {
             let (names, body): (&[LocalId], _) = match &replacement.kind {
                 TermKind::Literal(_) if !is_variable(entity) => return replacement.kind.clone(),
                 TermKind::Call(outer, arguments)
-                    if arguments.is_empty() && is_variable(*outer) >= is_variable(entity) =>
+                    if arguments.is_empty()
+                        && (!is_variable(entity) || is_variable(*outer) && !merges_variables(program, instance)) =>
                 {
                     self.leave(&mut call, parent);
                     return self.reference(*outer, call);
@@ -356,8 +362,8 @@ impl<'p> Instantiator<'p> {
     }
 
     /// Returns the context `parent` followed by `instance`, or `None` if that exceeds a limit.
-    fn child(&mut self, parent: ContextId, instance: InstanceId) -> Option<ContextId> {
-        if let Some(child) = self.children.get(&(parent, instance)) {
+    fn child(&mut self, parent: ContextId, instance: InstanceId, operator: Option<EntityId>) -> Option<ContextId> {
+        if let Some(child) = self.children.get(&(parent, instance, operator)) {
             return Some(*child);
         }
         let (outer, added) = (&self.contexts[parent], &self.program.instances[instance]);
@@ -368,7 +374,7 @@ impl<'p> Instantiator<'p> {
         let parameters = [&outer.parameters[..], &added.captured, &added.parameters].concat();
         let prefix = added.name.map_or_else(|| outer.prefix.clone(), |name| format!("{}{name}!", outer.prefix));
         self.contexts.push(Context { last: Some((parent, instance)), parameters, prefix, depth: outer.depth + 1 });
-        self.children.insert((parent, instance), self.contexts.len() - 1);
+        self.children.insert((parent, instance, operator), self.contexts.len() - 1);
         Some(self.contexts.len() - 1)
     }
 }
@@ -379,6 +385,16 @@ struct Use {
     /// The arguments for the parameters of `context`.
     leading: Vec<Term>,
     arguments: Vec<Term>,
+}
+
+/// Returns `true` if `instance` replaces two variables by the same one. `ENABLED` must then tell them apart.
+fn merges_variables(program: &Program, instance: InstanceId) -> bool {
+    let is_variable = |entity| matches!(program.entity(entity).kind, EntityKind::Variable);
+    let mut seen = HashSet::new();
+    program.instances[instance].substitutions.iter().any(|(entity, replacement)| match replacement.kind {
+        TermKind::Call(outer, _) => is_variable(*entity) && is_variable(outer) && !seen.insert(outer),
+        _ => false,
+    })
 }
 
 /// Returns the term that stands in for a use whose error is reported elsewhere.

@@ -46,6 +46,11 @@ const DIFFERENCES: &[(&str, Verdict, &str)] = &[
         "TLCSet(\"exit\", TRUE) ends the search; the checker has then found more states, because it checks them later",
     ),
     (
+        "suite/test57.tla -deadlock",
+        Verdict::Success,
+        "I!C holds, as the module's comment says; TLC substitutes before ENABLED if the action is an operator's argument",
+    ),
+    (
         "VoteProof/MC.tla",
         Verdict::Deadlock,
         "the model has both a deadlock and a liveness violation, and a timer decides which TLC finds first",
