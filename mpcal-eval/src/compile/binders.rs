@@ -7,7 +7,7 @@ use super::analysis::Level;
 use super::scope::Scope;
 use super::{builtins, Compiler, Scoped};
 use crate::machine::{Closure, Code, ErrorKind, Eval, Machine, Pattern, Site};
-use crate::spec::{Binder, Dialect, Location, Term, TermKind};
+use crate::spec::{Binder, Builtin, Dialect, LocalId, Location, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
 /// The compiled bounds of a quantifier.
@@ -225,7 +225,15 @@ impl<'s> Compiler<'s> {
     pub(super) fn function_at(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, argument: u32) -> Code {
         let domain = self.domain(t, binders);
         let (pattern, scope) = self.argument_pattern(binders, t.scope);
-        let (body, facts) = (self.value(Scoped { term: body, scope }), self.facts(t));
+        let (inner, facts) = (Scoped { term: body, scope }, self.facts(t));
+        let names: Vec<_> = binders.iter().flat_map(|binder| binder.names.iter().copied()).collect();
+        let body = match &body.kind {
+            // In `f[i \in S] == [j \in T |-> … f[i][j - 1] …]`, building `f[i]` would need `f[i]`.
+            TermKind::Function(binders, value) if applies_to(value, &names) => {
+                self.function(inner, binders, value, true)
+            }
+            _ => self.value(inner),
+        };
         let code = move |m: &mut Machine| {
             let (key, domain) = (Code::Local(argument).forced(m)?, domain.run(m)?);
             bind_argument(m, &pattern, domain, key)?;
@@ -277,6 +285,30 @@ fn bind_argument(m: &mut Machine, pattern: &Pattern, domain: ValueId, key: Value
         return Err(m.fail(format!("{key} is not in the domain of the function, which is {domain}")));
     }
     pattern.bind(m, key)
+}
+
+/// Returns `true` if `term` contains `f[names][j]`, where `f` is the name of a definition.
+fn applies_to(term: &Term, names: &[LocalId]) -> bool {
+    let is_name = |key: &Term, name: &LocalId| matches!(&key.kind, TermKind::Local(id, _) if id == name);
+    let is_key = |key: &Term| match (&key.kind, names) {
+        (TermKind::Builtin(Builtin::Tuple, keys), _) => {
+            keys.len() == names.len() && keys.iter().zip(names).all(|(key, name)| is_name(key, name))
+        }
+        (_, [name]) => is_name(key, name),
+        _ => false,
+    };
+    fn operands(term: &Term) -> Option<&[Term]> {
+        if let TermKind::Builtin(Builtin::Apply, operands) = &term.kind {
+            Some(operands)
+        } else {
+            None
+        }
+    }
+    let mut is_found = operands(term)
+        .and_then(|outer| operands(&outer[0]))
+        .is_some_and(|inner| matches!(inner[0].kind, TermKind::Call(..) | TermKind::Local(..)) && is_key(&inner[1]));
+    term.each_child(|child| is_found = is_found || applies_to(child, names));
+    is_found
 }
 
 /// Records a warning if another element satisfies a `CHOOSE`, and only the order of names puts `chosen` before it.
