@@ -198,7 +198,7 @@ fn edits(text: &str, body: &[Token<'_>], index: usize, variables: &[&str]) -> Ve
     if let Some(range) = junct(text, body, index) {
         let (old, neutral) = (&text[range.clone()], if token.text == "/\\" { "TRUE" } else { "FALSE" });
         if token.text == "\\/" || !(old.contains('\'') || old.contains("UNCHANGED")) {
-            edits.push((Kind::Junct, range.clone(), neutral.to_owned()));
+            edits.extend((old != neutral).then(|| (Kind::Junct, range.clone(), neutral.to_owned())));
             edits.extend((token.text == "/\\").then(|| (Kind::Junct, range, format!("~({old})"))));
         }
     }

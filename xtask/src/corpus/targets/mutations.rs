@@ -52,7 +52,9 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             let has_room = count < wanted
                 && (is_refuted || count - refuted_count < wanted / 2)
                 && (!is_error || error_count < wanted.div_ceil(10));
-            if !tlc.verdict().is_conclusive() || !has_room {
+            // TLC refuses some temporal formulas that are well formed, and so has no verdict on them.
+            let is_refused = tlc.error.contains("Temporal formulas containing actions must be of forms");
+            if !tlc.verdict().is_conclusive() || is_refused || !has_room {
                 discarded_count += 1;
                 continue;
             }

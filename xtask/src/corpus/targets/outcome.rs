@@ -91,6 +91,8 @@ impl Outcome {
     pub(super) fn verdict(&self) -> Verdict {
         match self.code {
             _ if self.is_timeout => Verdict::Timeout,
+            // TLC exits with 0 after some evaluation errors.
+            Some(0) if self.error.starts_with("Error: ") => Verdict::EvaluationError,
             Some(0) => Verdict::Success,
             Some(10) => Verdict::Assumption,
             Some(11) => Verdict::Deadlock,
