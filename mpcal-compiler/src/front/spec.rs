@@ -1,8 +1,8 @@
 //! The front end for plain TLA+: from a root module and a TLC configuration to the evaluator's [`Spec`].
 //!
 //! 1. [`load`] parses the root module and the modules that it needs, which [`bundle`] may find in the same file.
-//! 2. [`modules`] resolves each module once, as SANY does, into a [`program::Program`]. It uses [`expr`], [`reference`]
-//!    and [`selection`] for expressions, and [`level`] to check their levels.
+//! 2. [`modules`] resolves each module once, as SANY does, into a [`program::Program`]. It uses [`expr`],
+//!    [`mod@reference`] and [`selection`] for expressions, and [`level`] to check their levels.
 //! 3. [`overrides`] matches the configuration's `CONSTANTS` with the program's constants and definitions.
 //! 4. [`sections`] looks up the formulas that the configuration names, and [`instantiate`] copies the definitions that
 //!    they reach, once for each instance.
