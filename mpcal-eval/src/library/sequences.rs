@@ -86,7 +86,7 @@ pub(super) fn units(m: &Machine, string: ValueId) -> Vec<u32> {
     }
 }
 
-/// Returns the string with these [units](units). Half of a surrogate pair becomes the replacement character.
+/// Returns the string with these [units]. Half of a surrogate pair becomes the replacement character.
 pub(super) fn string_of_units(m: &Machine, units: &[u32]) -> ValueId {
     let text = match m.store.dialect {
         Dialect::Tlc => String::from_utf16_lossy(&units.iter().map(|unit| *unit as u16).collect::<Vec<_>>()),

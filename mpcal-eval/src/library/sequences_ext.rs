@@ -142,7 +142,7 @@ fn letters(m: &mut Machine, model: ValueId, value: ValueId) -> Eval<Vec<u32>> {
     m.explicit_sequence(value).map(|sequence| m.store.items(sequence).iter().map(|item| item.0).collect())
 }
 
-/// Returns the string or sequence with these [letters](letters).
+/// Returns the string or sequence with these [letters].
 fn word(m: &mut Machine, model: ValueId, letters: &[u32]) -> ValueId {
     if model.kind() == Kind::String {
         return string_of_units(m, letters);
