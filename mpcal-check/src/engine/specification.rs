@@ -3,6 +3,7 @@
 //! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
 //! a check needs it. Fingerprints ignore the level.
 
+mod queue;
 pub(crate) mod worker;
 
 use std::fmt;
@@ -16,7 +17,9 @@ use mpcal_compiler::{Sources, Span, SpecCompilation};
 use mpcal_eval::spec::Location;
 use mpcal_eval::{Check, ErrorKind, Evaluator, Host, Program, Temporal};
 use mpcal_values::{EvalError, Value};
+use parking_lot::Mutex;
 
+use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
@@ -120,6 +123,8 @@ struct SpecificationContext {
     is_breadth_first: AtomicBool,
     /// For each entry of `_POSSIBLE`, the number of generated states or steps that have satisfied it.
     witness_counts: Vec<AtomicU64>,
+    /// The source of `TLCGet("queue")`, if the specification may read it.
+    queue: Option<Mutex<QueueTracker>>,
     stop_reason: OnceLock<String>,
 }
 
@@ -217,15 +222,19 @@ impl Specification {
         })?;
         let checks = program.checks();
         let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
-        let properties = checks.liveness.iter().map(property).collect();
+        let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
         let marks_initial = program.width() == 0
             || [&checks.initial, &checks.constraints, &checks.possibilities].iter().any(|list| !list.is_empty());
+        let reads_queue = program.is_stateful() && spec.names.iter().any(|name| &**name == "queue");
+        let formulas = properties.iter().map(|property| &property.formula);
+        let queue = reads_queue.then(|| Mutex::new(QueueTracker::new(formulas, |at| program.is_step_predicate(at))));
         let context = SpecificationContext {
             sources: sources.clone(),
             max_level: if program.is_stateful() { Some(u32::MAX - 1) } else { marks_initial.then_some(2) },
             shows_alias: alias,
             is_breadth_first: AtomicBool::new(false),
             witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
+            queue,
             stop_reason: OnceLock::new(),
             program: Arc::new(program),
         };

@@ -200,6 +200,17 @@ impl SpecificationWorker {
         Ok(StateStatus::Goes)
     }
 
+    /// Updates `TLCGet("queue")` after the current state, whose fingerprint is `key`, has been expanded.
+    #[cold]
+    fn track_queue(&mut self, key: Fingerprint, successors: impl Iterator<Item = Fingerprint>) {
+        let Some(mut queue) = self.context.queue.as_ref().map(|queue| queue.lock()) else { return };
+        let program = &self.context.program;
+        program.update_statistics(|statistics| statistics.queue = queue.advance(key, successors, statistics.initial));
+        queue.record(key, |predicate| self.evaluator.holds(predicate).ok());
+        // The next state leaves the queue before it is expanded.
+        program.update_statistics(|statistics| statistics.queue = statistics.queue.saturating_sub(1));
+    }
+
     /// Runs `work` on the display evaluator, with `state` as its current state.
     fn displaying<T>(&self, state: &StateVector, work: impl FnOnce(&mut Evaluator) -> T) -> T {
         let mut display = self.display.borrow_mut();
@@ -261,6 +272,7 @@ impl Worker for SpecificationWorker {
                 let key = self.key(state);
                 let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
                 expansion.keys.push(key);
+                let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
                     self.explore(state, |evaluator, parts, at| {
                         let distance = if identifies_states {
@@ -283,12 +295,22 @@ impl Worker for SpecificationWorker {
                         Ok(())
                     })
                 });
+                if self.context.queue.is_some() {
+                    let steps = expansion.steps.as_slice()[first..].iter();
+                    self.track_queue(key, steps.map(|step| key.changed(deltas.fingerprint_delta(step.delta))));
+                }
             }
             expansion.uncounted = std::mem::take(&mut self.uncounted);
         })
     }
 
     fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure> {
+        let key = self.context.queue.is_some().then(|| self.key(state));
+        if let Some(holds) =
+            self.context.queue.as_ref().zip(key).and_then(|(queue, key)| queue.lock().recorded(key, predicate))
+        {
+            return Ok(holds);
+        }
         self.context.load(&mut self.evaluator, state);
         self.evaluator.holds(predicate).map_err(|error| self.context.failure(TEMPORAL, &error))
     }
