@@ -356,3 +356,51 @@ fn line_numbers_do_not_count_a_translation_that_was_made_in_memory() {
         Project::new(&[("A.tla", &module), ("A.cfg", "INVARIANT Inv")]).expect("verify A.tla", 1, part);
     }
 }
+
+#[test]
+#[cfg(unix)]
+fn the_time_limit_does_not_discard_a_violation() {
+    // Reconstructing the trace evaluates `Init` again, which then takes until long after the limit.
+    let model = r#"---- MODULE M ----
+EXTENDS Naturals, IOUtils
+VARIABLE x
+Init == x \in {0} /\ IOExec(<<"sh", "-c", "test ! -e violated || sleep 2.5">>).exitValue = x
+Next == x' = 1
+Inv == x = 0 \/ IOExec(<<"touch", "violated">>).exitValue = x
+===="#;
+    let project = Project::new(&[("M.tla", model), ("M.cfg", "INIT Init NEXT Next INVARIANT Inv")]);
+    let output = project.expect("verify --threads 1 --allow-commands --max-time 1500ms M.tla", 1, "Inv is violated");
+    assert!(!output.contains("no error"), "{output}");
+}
+
+#[test]
+fn liveness_under_symmetry_needs_as_tla_even_if_the_translation_is_checked() {
+    let model = "---- MODULE M ----\nEXTENDS TLC\nCONSTANT S\n\
+                 (* --mpcal M { variables x \\in S; fair process (p = 1) { a: skip } } *)\n\
+                 Sym == Permutations(S)\nLive == <>(x \\in S)\nPost == TRUE\n====";
+    let configuration = "CONSTANT S = {s, t} SPECIFICATION Spec PROPERTY Live SYMMETRY Sym POSTCONDITION Post";
+    let project = Project::new(&[("M.tla", model), ("M.cfg", configuration)]);
+    project.expect("verify M.tla", 1, "pass `--as-tla`");
+    project.expect("verify --as-tla M.tla", 0, "under SYMMETRY can give a wrong verdict");
+}
+
+#[test]
+fn a_plain_algorithm_assigns_a_variable_once_in_a_step() {
+    let project = |body: &str| {
+        let model = format!("---- MODULE M ----\n(* --algorithm M {{ variables x = <<0, 0>>; {{ {body} }} }} *)\n====");
+        Project::new(&[("M.tla", &model)])
+    };
+    for command in ["check M.tla", "verify M.tla"] {
+        project("a: x[1] := 1; x[2] := 2").expect(command, 1, "`x` is assigned twice in one step");
+        project("a: x[1] := 1 || x[2] := 2").expect(command, 0, "");
+        project("x[1] := 1; x[2] := 2").expect(command, 0, "");
+    }
+}
+
+#[test]
+fn the_text_of_an_assertion_is_not_a_limit() {
+    let model = "---- MODULE M ----\nEXTENDS TLC\n\
+                 (* --mpcal M { process (p = 1) { a: assert Assert(FALSE, \"it is too large\") } } *)\n====";
+    let output = Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "it is too large");
+    assert!(!output.contains("note:"), "{output}");
+}

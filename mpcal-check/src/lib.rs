@@ -141,7 +141,7 @@ pub use crate::model::report::{Report, State, Verdict};
 pub use crate::model::system::{
     Action, Component, ComponentValue, Failure, Fairness, StateStatus, StateVector, System, Worker,
 };
-pub use crate::search::breadth_first::{breadth_first, Counterexample, SearchResult};
+pub use crate::search::breadth_first::{breadth_first, has_found_violation, Counterexample, SearchResult};
 pub use crate::search::depth_first::depth_first;
 pub use crate::search::graph::{Edge, Graph};
 pub use crate::search::interactive::{End, InteractiveStepper};

@@ -218,6 +218,10 @@ where
     let worker = system.worker()?;
     let (mut incomplete, mut standstill) = (result.incomplete, Vec::new());
     let verdict = match (result.failure, liveness) {
+        // The system abandoned the reconstruction of the trace.
+        (Some(Counterexample { failure, first, .. }), _) if first.is_empty() && system.width() > 0 => {
+            Verdict::Violated(failure, Vec::new())
+        }
         (Some(Counterexample { failure, first, steps }), _) => {
             if failure.is_none() {
                 standstill = worker.standstill(last(&first, &steps));

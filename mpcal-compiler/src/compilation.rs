@@ -500,8 +500,10 @@ impl Compilation {
                 None,
                 out,
             );
+            let mut rules = self.options.rules;
+            rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.
-            crate::front::check::check(&file.block, &model, self.options.rules, out);
+            crate::front::check::check(&file.block, &model, rules, out);
             Some(ResolvedModel { file, model })
         })
     }

@@ -23,7 +23,7 @@ use self::flags::Flags;
 use self::messages::{location, now, Code, Printer, Status};
 use self::verdict::Outcome;
 use super::host::ProcessHost;
-use super::{limits, route, MessageFormat};
+use super::{limits, report, route, MessageFormat};
 use crate::Config;
 
 /// Model-check with the flags, output and exit codes of TLC, for existing scripts and editors.
@@ -106,6 +106,9 @@ impl Run<'_> {
         search.limits.time = flags.stop_after.map(limits::time_left);
         if flags.walks.is_some() && !system.properties().is_empty() {
             out.warning("Simulation does not check liveness properties. It checks invariants and action properties.");
+        }
+        if let Some(risk) = route::liveness_risk(&system, &compilation).filter(|_| flags.walks.is_none()) {
+            report::note(MessageFormat::Human, &risk);
         }
         out.info(Code::ComputingInitial, "Computing initial states...");
         let latest = Mutex::new((limits::elapsed(), 0));

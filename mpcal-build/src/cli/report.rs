@@ -49,7 +49,11 @@ pub(super) fn model_error(format: MessageFormat, model: &Path, report: &str) -> 
 pub(super) fn error(format: MessageFormat, path: Option<&Path>, message: &str, help: Option<&str>) -> Exit {
     match format {
         MessageFormat::Human => {
-            let prefix = path.map(|p| format!("{}: ", p.display())).unwrap_or_default();
+            let is_located = |path: &&Path| {
+                let rest = message.strip_prefix(&format!("{}:", path.display()));
+                rest.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
+            };
+            let prefix = path.filter(|p| !is_located(p)).map(|p| format!("{}: ", p.display())).unwrap_or_default();
             let help = help.map(|h| format!("\n  = help: {}", h.replace('\n', "\n          "))).unwrap_or_default();
             eprintln!("error: {prefix}{message}{help}");
         }

@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use mpcal_check::Failure;
+use mpcal_check::{Failure, Specification};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, with_stack, Compilation, Source, SpecCompilation};
 
@@ -61,10 +61,29 @@ impl Refusal {
     pub(super) fn of_failure(failure: &Failure) -> Option<Self> {
         let refusal = match failure {
             Failure::Invariant(_) | Failure::Property(..) => None,
-            Failure::Step(_) | Failure::Evaluation(..) => Self::of_message(&failure.to_string()),
+            Failure::Step(_) | Failure::Evaluation(..) => {
+                // The text of an assertion and the strings in a value are the user's, and can say anything.
+                let message = failure.to_string();
+                let own = without_strings(&message);
+                let is_assertion = own.contains("Assert: ") || own.contains("assertion failed");
+                Self::of_message(&message).filter(|_| !is_assertion && Self::of_message(&own).is_some())
+            }
         };
         refusal.map(|refusal| Self { has_searched: true, ..refusal })
     }
+}
+
+/// Returns `message` without the string literals that it quotes.
+fn without_strings(message: &str) -> String {
+    let unescaped = message.replace("\\\\", "").replace("\\\"", "");
+    unescaped.split('"').step_by(2).collect()
+}
+
+/// Returns a warning if `system` has a liveness property whose verdict `SYMMETRY` or `VIEW` can falsify.
+pub(super) fn liveness_risk(system: &Specification, compilation: &SpecCompilation) -> Option<String> {
+    let (spec, property) = (compilation.spec()?, system.properties().first()?);
+    let reduction = spec.symmetry.as_ref().map(|_| "SYMMETRY").or(spec.view.as_ref().map(|_| "a VIEW"))?;
+    Some(format!("checking the liveness property {} under {reduction} can give a wrong verdict", property.name))
 }
 
 /// Returns `true` if `message` gives the size of a set as a power, as in `20^20`, that does not fit in 64 bits.

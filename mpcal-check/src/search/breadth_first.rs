@@ -16,7 +16,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
 
-use self::counterexample::FailedState;
+pub use self::counterexample::has_found_violation;
+use self::counterexample::{FailedState, HAS_FAILED};
 use crate::model::deltas::ComponentChanges;
 use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
@@ -60,7 +61,8 @@ pub struct Counterexample {
     /// The violation or error that was found in the last state of the trace. `None` means that the last state is a
     /// deadlock.
     pub failure: Option<Failure>,
-    /// The initial state of the trace.
+    /// The initial state of the trace. It is empty, like `steps`, if the system
+    /// [abandoned an evaluation](System::stop_reason) while the trace was being reconstructed.
     pub first: Vec<u32>,
     /// The steps of the trace, each with the state that it leads to.
     pub steps: Vec<(Action, Vec<u32>)>,
@@ -170,6 +172,7 @@ pub(crate) fn monitored_breadth_first<S: System>(
 where
     S::Worker: Send,
 {
+    HAS_FAILED.store(false, Ordering::Relaxed);
     let Options { threads, limits, keep, spill, dump, .. } = options;
     let mut workers = (0..*threads.clamp(&1, &MAX_THREADS)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
@@ -557,6 +560,7 @@ where
     /// Records that `state` has failed, and stops the search. `position` is the number of states that were dequeued
     /// before it in the current level. If several states fail, the one with the lowest position is kept.
     fn fail(&self, position: usize, key: Fingerprint, state: &StateVector, failure: Option<Failure>) {
+        HAS_FAILED.store(true, Ordering::Relaxed);
         let mut first = self.failure.lock();
         if first.as_ref().is_none_or(|first| position < first.position) {
             *first = Some(FailedState { position, key, state: state.to_vec(), failure });

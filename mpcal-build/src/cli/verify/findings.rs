@@ -20,6 +20,10 @@ pub(super) struct Findings {
     /// The remark that tells the user if the run had no invariant or property to check.
     pub(super) remark: Option<&'static str>,
     pub(super) warnings: Vec<Diagnostic>,
+    /// The compiler's warnings that cast doubt on the verdict. They were printed before the search.
+    pub(super) shown_warnings: Vec<Diagnostic>,
+    /// `true` if the plain engine ran, whose steps belong to no process.
+    pub(super) is_plain: bool,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
 }
@@ -31,7 +35,16 @@ impl Findings {
         let is_undecided = |name: &String| report.incomplete && liveness.iter().any(|p| *p.name == **name);
         let (not_checked, checked) = names.iter().map(|name| (*name).to_owned()).partition(is_undecided);
         let remark = names.is_empty().then_some("the configuration lists no invariant and no property");
-        Self { report, checked, not_checked, remark, warnings: Vec::new(), dot: None }
+        Self {
+            report,
+            checked,
+            not_checked,
+            remark,
+            warnings: Vec::new(),
+            shown_warnings: Vec::new(),
+            is_plain: false,
+            dot: None,
+        }
     }
 
     /// Creates the findings of a run that stopped before its search could report. `counts` has the numbers of generated
@@ -54,23 +67,31 @@ impl Findings {
 
     /// Returns the human-readable report.
     pub(super) fn text(&self) -> String {
-        format!("{}\n{}{}", self.report, self.outcome(), caveat(&self.warnings))
+        format!("{}\n{}{}", self.report, self.outcome(), caveat(self.shown_warnings.len() + self.warnings.len()))
     }
 
     /// Returns the report as the JSON object of `--message-format json`.
     pub(super) fn json(&self, sources: &Sources) -> serde_json::Value {
         let mut json = as_json(&self.report, &self.not_checked);
-        json["warnings"] = self.warnings.iter().map(|d| report::as_json(sources, d)).collect();
+        json["warnings"] =
+            self.shown_warnings.iter().chain(&self.warnings).map(|d| report::as_json(sources, d)).collect();
         json
     }
 
     /// Returns the line that is printed after the search statistics.
     ///
     /// If no violation was found, the line lists which properties were checked and which were not. After a deadlock, it
-    /// explains how to allow deadlocks. After any other violation, the result is empty.
+    /// explains how to allow deadlocks. After any other violation, the result is empty unless the trace is missing.
     fn outcome(&self) -> String {
         match &self.report.verdict {
             Verdict::Holds => {}
+            Verdict::Violated(_, states) if states.is_empty() && self.report.incomplete && !self.report.is_by_walks => {
+                return "a limit was reached before the trace could be reconstructed\n".to_owned();
+            }
+            Verdict::Violated(None, _) if self.is_plain => {
+                return "help: if a behaviour may end in such a state, add `CHECK_DEADLOCK FALSE` to the configuration\n"
+                    .to_owned();
+            }
             Verdict::Violated(None, _) => {
                 return "help: if processes may block forever, as idle servers do, add `CHECK_DEADLOCK FALSE` to the configuration\n"
                     .to_owned();
@@ -93,8 +114,8 @@ impl Findings {
 
 /// Returns a note to print after the verdict if there were warnings. The warnings themselves go to standard error, so a
 /// user who reads only standard output would otherwise miss them.
-fn caveat(warnings: &[Diagnostic]) -> String {
-    match warnings.len() {
+fn caveat(warning_count: usize) -> String {
+    match warning_count {
         0 => String::new(),
         count => format!("TLC or the running system may behave differently: see the {}\n", count_of(count, "warning")),
     }

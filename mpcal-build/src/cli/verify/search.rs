@@ -12,7 +12,7 @@ use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
-use crate::cli::route::Refusal;
+use crate::cli::route::{self, Refusal};
 use crate::cli::{graph, limits, report, Exit, MessageFormat};
 use crate::Config;
 
@@ -39,6 +39,10 @@ impl<'r> Run<'r> {
             let counts = counts.clone();
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
+                // A violation must be reported, however late. Its failure may yet turn out to be a refusal.
+                while mpcal_check::has_found_violation() {
+                    std::thread::sleep(OVERTIME);
+                }
                 // The lock is held until the process exits, so that only one report is printed.
                 let counts = lock(&counts);
                 let Some(counts) = *counts else { return };
@@ -119,6 +123,12 @@ impl<'r> Run<'r> {
             }
             Err(error) => return self.model_error(&error.to_string()),
         };
+        if let Some(risk) = route::liveness_risk(&system, compilation).filter(|_| !flags.simulate) {
+            if refusal.is_some() {
+                return self.model_error(&format!("{risk}; pass `--as-tla` to check it anyway"));
+            }
+            report::note(self.format, &risk);
+        }
         search.limits.time = flags.max_time.map(limits::time_left);
         let found = system.check(&search, &|progress| self.on_progress(progress));
         progress::end();
@@ -129,12 +139,18 @@ impl<'r> Run<'r> {
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
         if system.has_behaviour() {
+            if findings.report.generated == 0 && findings.report.is_exhaustive() {
+                findings.remark = Some("there is no initial state, because the initial predicate cannot be satisfied");
+            }
             findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
         } else {
             findings.remark = Some("there is no behaviour to explore, so only the assumptions were checked");
             findings.dot = Some(Err("there is no behaviour, so there is no state graph".to_owned()));
         }
         findings.warnings = report::apply_deny(self.config, system.warnings());
+        findings.shown_warnings = compilation.diagnostics();
+        findings.shown_warnings.retain(|d| d.code == "stale-translation");
+        findings.is_plain = true;
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         deliver(&findings, &search)

@@ -5,7 +5,7 @@
 
 use std::io;
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use mpcal_values::EvalError;
 
@@ -15,6 +15,17 @@ use crate::model::system::{Failure, System, Worker};
 use crate::search::graph::Path;
 use crate::search::Error;
 use crate::store::visited::VisitedEntry;
+
+/// `true` if a state has failed since a breadth-first search last began in this process.
+pub(super) static HAS_FAILED: AtomicBool = AtomicBool::new(false);
+
+/// Returns `true` if a state has failed since a breadth-first search last began in this process. The search may still
+/// be reconstructing the trace, so a watchdog that ended the process now would lose a violation.
+#[doc(hidden)]
+#[must_use]
+pub fn has_found_violation() -> bool {
+    HAS_FAILED.load(Ordering::Relaxed)
+}
 
 /// A state in which the search has found a violation or an error.
 pub(super) struct FailedState {
@@ -30,7 +41,8 @@ impl<S: System> BreadthFirstSearch<'_, '_, S>
 where
     S::Worker: Send,
 {
-    /// Returns the counterexample to report, if a state has failed.
+    /// Returns the counterexample to report, if a state has failed. It has no states if the system abandons the
+    /// reconstruction of the trace.
     pub(super) fn counterexample(
         &self,
         frontiers: &mut FrontierPair,
@@ -45,7 +57,7 @@ where
             }
         }
         self.incomplete.fetch_or(found.is_none(), Ordering::Relaxed);
-        Ok(found)
+        Ok(found.or(Some(Counterexample { failure: failed.failure, first: Vec::new(), steps: Vec::new() })))
     }
 
     /// Returns the first state that fails [`Worker::check_state`] among those that were discovered before the failure.

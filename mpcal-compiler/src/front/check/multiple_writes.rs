@@ -1,6 +1,6 @@
 //! The check `multiple-writes`: each path through a critical section may assign a variable at most once.
 //!
-//! The flag `--no-multiple-writes` enables this check.
+//! The flag `--no-multiple-writes` enables this check. A plain PlusCal algorithm always gets it.
 
 use std::collections::HashMap;
 
