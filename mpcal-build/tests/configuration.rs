@@ -404,3 +404,10 @@ fn the_text_of_an_assertion_is_not_a_limit() {
     let output = Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "it is too large");
     assert!(!output.contains("note:"), "{output}");
 }
+
+#[test]
+fn an_include_directory_does_not_replace_a_standard_module() {
+    let module = "---- MODULE M ----\nEXTENDS Bags\nASSUME CopiesIn(7, SetToBag({7})) = 1\n====";
+    let project = Project::new(&[("M.tla", module), ("lib/Bags.tla", "---- MODULE Bags ----\n====")]);
+    project.expect("verify --include lib M.tla", 0, "no error was found");
+}

@@ -7,6 +7,9 @@ use mpcal_compiler::{Source, SpecCompilation, SpecOptions};
 use super::inputs::{self, Inputs};
 use super::{Config, Error};
 
+/// The modules that an include directory cannot replace. The library of TLAPS has copies of some, which lack operators.
+const STANDARD_MODULES: [&str; 7] = ["Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC"];
+
 impl Config {
     /// Reads the TLC configuration for the module at `path`: the named file, or else the `.cfg` file beside the module.
     pub(crate) fn configuration_of(&self, path: &Path) -> Result<Option<Source>, Error> {
@@ -30,6 +33,11 @@ impl Config {
         options.follow_tlc = follow_tlc;
         options.deny.clone_from(&self.deny);
         let (path, inputs) = (source.path.clone(), Inputs::default());
-        SpecCompilation::new(source, &|module| self.read_module(module, Path::new(&path).parent(), &inputs), options)
+        let beside = Self { include: Vec::new(), ..self.clone() };
+        let read = |module: &str| {
+            let config = if STANDARD_MODULES.contains(&module) { &beside } else { self };
+            config.read_module(module, Path::new(&path).parent(), &inputs)
+        };
+        SpecCompilation::new(source, &read, options)
     }
 }
