@@ -29,6 +29,12 @@ const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an er
 const DIFFERENCES: &[(&str, Verdict, &str)] = &[
     ("EmptyOrderOfSolutions.tla -deadlock", Verdict::Success, TAUTOLOGY),
     ("Github819.tla -config Github819.tla -deadlock", Verdict::Success, TAUTOLOGY),
+    ("RandomElementXandY.tla -deadlock", Verdict::Success, "the verdict depends on the first two random numbers"),
+    (
+        "examples/ewd687a/MCEWD687a.tla -lncheck final -deadlock",
+        Verdict::Liveness,
+        "TLC's test expects this violation; with a recent copy of Graphs, TLC fails to enumerate Seq(S) instead",
+    ),
     ("Github742.tla -deadlock", Verdict::Success, "the formula exceeds TLC's limit on disjunctive normal forms"),
     (
         "Github696.tla -deadlock",
