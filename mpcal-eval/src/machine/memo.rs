@@ -93,7 +93,7 @@ const MAX_PAIRS: usize = 1 << 19;
 const MAX_BYTES: usize = 192 << 20;
 /// The number of entry pairs beyond which a lookup probably misses the processor's cache.
 const CACHED_PAIRS: usize = 1 << 12;
-/// The costs of using a table, in units of [work](Machine::work). Run time changes little when they are halved or doubled.
+/// The estimated costs of using a table, in units of [work](Machine::work).
 const LOOKUP_WORK: u64 = 5;
 const CACHE_MISS_WORK: u64 = 8;
 const INSERTION_WORK: u64 = 12;

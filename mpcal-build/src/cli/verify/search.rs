@@ -89,8 +89,8 @@ impl<'r> Run<'r> {
         Ok(output::deliver(flags, &findings, compilation.sources(), &search, "", self.format))
     }
 
-    /// Checks a specification with the plain engine. `refusal` is the reason why the archetype engine gave up, if it
-    /// was tried.
+    /// Checks a specification with the plain engine. `refusal` is the archetype engine's limit that caused the
+    /// fallback, or `None` if the plain engine is the first choice.
     pub(super) fn plain(&self, compilation: &SpecCompilation, refusal: Option<&Refusal>) -> Exit {
         let flags = self.flags;
         let mut search = flags.search_options(compilation.check_deadlock());
