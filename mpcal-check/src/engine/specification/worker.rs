@@ -29,6 +29,9 @@ pub struct SpecificationWorker {
     uncounted: u64,
 }
 
+/// The action property that a step violates, if any, or the error from evaluating one.
+type Violation<'c> = Result<Option<&'c Check>, Failure>;
+
 /// The name under which an error in a liveness property or a fairness condition is reported.
 const TEMPORAL: &str = "a temporal formula";
 
@@ -97,7 +100,7 @@ impl SpecificationContext {
 
     /// Checks the selected step. Returns `true` if the search must follow it, and the action property that it violates.
     #[inline]
-    fn check_step(&self, evaluator: &mut Evaluator, weight: u32) -> Result<(bool, Option<&Check>), Failure> {
+    fn check_step(&self, evaluator: &mut Evaluator, weight: u32) -> Result<(bool, Violation<'_>), Failure> {
         let checks = self.program.checks();
         let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
         let is_allowed = is_inside
@@ -111,8 +114,9 @@ impl SpecificationContext {
                 self.count_witnesses(true, weight, |predicate| evaluator.holds(predicate))?;
             }
         }
-        let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate))?;
-        Ok((is_followed || violated.is_some(), violated))
+        // The step is followed even if an action property has no value on it, because TLC checks the invariants first.
+        let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
+        Ok((is_followed || matches!(violated, Ok(Some(_))), violated))
     }
 
     /// Returns the change to the level component for a step from a state with this level, if there is one.
@@ -179,7 +183,7 @@ impl SpecificationWorker {
                 evaluator.select(at);
                 context.check_step(evaluator, weight)?
             } else {
-                (true, None)
+                (true, Ok(None))
             };
             taken[label as usize] += 1;
             *uncounted += u64::from(weight) - u64::from(is_followed);
@@ -187,7 +191,7 @@ impl SpecificationWorker {
                 followed += 1;
                 visit(evaluator, parts, at).map_err(|error| context.failure("the VIEW", &error))?;
             }
-            if let Some(check) = violated {
+            if let Some(check) = violated? {
                 return Err(Failure::Property(check.name.clone(), Action { process: 0, way: at as u32 }));
             }
         }
