@@ -322,7 +322,7 @@ fn a_specification_can_print_and_read_files_but_needs_a_flag_for_commands() {
 #[test]
 fn an_endless_list_of_initial_states_is_an_error() {
     let model = "---- MODULE M ----\nEXTENDS Naturals\n(* --mpcal M { variables x \\in [1..20 -> 1..20]; { a: skip } } *)\n====";
-    Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "too large to enumerate");
+    Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "too many to build");
 }
 
 #[test]
@@ -339,7 +339,9 @@ fn the_translation_is_checked_only_if_the_model_needs_it() {
     project("x = 0").expect("verify --as-tla M.tla", 1, "2: a\n");
     project("ENABLED a").expect("verify M.tla", 1, "2: a\n");
     project("ENABLED a").expect("verify --branches M.tla", 1, "there is no `a`");
-    project("x < Cardinality([1..9 -> 1..7])").expect("verify M.tla", 0, "note: checking the model's TLA+ translation");
+    let output = project("x < Cardinality([1..9 -> 1..7])").expect("verify M.tla", 0, "no error");
+    assert!(!output.contains("note:"), "{output}");
+    project("\\E n \\in 0..1 : ENABLED (x = n)").expect("verify M.tla", 0, "M.tla:4: it uses `ENABLED`");
     for invariant in ["x < Limit", "ENABLED Next /\\ x < Limit"] {
         let output = project(invariant).expect("verify M.tla", 1, "there is no `Limit`");
         assert_eq!(output.matches("error[").count(), 1, "{output}");

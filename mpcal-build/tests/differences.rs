@@ -138,10 +138,10 @@ fn a_difference_that_the_search_does_not_reach_gives_no_warning() {
 #[test]
 fn a_failing_alternative_of_an_await_is_reported() {
     for (condition, failing) in [
-        (r"q = <<>> \/ Head(q) = 1", "Head(q) = 1"),
-        (r"x = 0 /\ (q # <<>> => FALSE) /\ (q = <<>> \/ q[1] = 1)", "q[1] = 1"),
-        (r"\E i \in 1..2 : <<1>>[i] = 1", "<<1>>[i] = 1"),
-        (r"LET Ready(s) == s = <<>> \/ Head(s) = 1 IN Ready(q)", "Head(s) = 1"),
+        (r"q = <<>> \/ Head(q) = 1", "Head(q)"),
+        (r"x = 0 /\ (q # <<>> => FALSE) /\ (q = <<>> \/ q[1] = 1)", "q[1]"),
+        (r"\E i \in 1..2 : <<1>>[i] = 1", "<<1>>[i]"),
+        (r"LET Ready(s) == s = <<>> \/ Head(s) = 1 IN Ready(q)", "Head(s)"),
     ] {
         Model::with_step(&format!("await {condition}")).expect_warning("", failing, "every alternative");
     }
@@ -154,7 +154,7 @@ fn a_failing_alternative_of_an_await_is_reported() {
 fn an_alternative_that_starts_to_fail_later_is_not_hidden_by_the_cache() {
     let block = r"variables x = 0, q = <<1>>;
         process (a = 1) { a1: while (TRUE) { await x = 0 \/ Head(q) = 1 } } process (b = 2) { b1: q := <<>> }";
-    Model::new("", block, "TRUE", UNTYPED).expect_warning("", "Head(q) = 1", "every alternative");
+    Model::new("", block, "TRUE", UNTYPED).expect_warning("", "Head(q)", "every alternative");
 }
 
 #[test]
@@ -167,8 +167,8 @@ fn typed_model_values_are_reported_where_their_types_differ() {
             "K = {K_a, K_b} V = {V_a}",
         )
     };
-    for (test, source) in [("k # v", "k # v"), ("k # 1", "k # 1"), (r"k \notin V", "V"), (r"k \notin Nat", "Nat")] {
-        model(test).expect_warning("", source, "typed model value");
+    for test in ["k # v", "k # 1", r"k \notin V", r"k \notin Nat"] {
+        model(test).expect_warning("", test, "typed model value");
     }
     assert_eq!(model(r"\E other \in K : other # k").warnings(""), []);
 }

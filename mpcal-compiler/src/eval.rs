@@ -1,37 +1,36 @@
-//! The reference interpreter: executes the normal form of a model over dynamically typed values.
+//! The interpreter for archetypes: executes the critical sections of a model, and evaluates its properties.
 //!
-//! The input is a compiled model with values for its constants, as a [`Program`]. The interpreter computes initial
-//! states and successors, and evaluates the properties that a TLC configuration names. It has two uses:
+//! The input is a compiled model with values for its constants, as a [`Program`]. The interpreter runs only the
+//! statements itself. Every expression and formula is translated to a term, which `mpcal-eval` compiles and evaluates.
+//! There are two uses:
 //!
 //! * Tests use it as an oracle: the PlusCal translation and the generated Rust must both agree with it.
-//! * The model checker (`mpcal-build verify`) explores and validates traces with it.
-//!
-//! The interpreter follows the language's semantics literally and is not optimized. The checker gets its speed from
-//! memoization, for which each result lists the variables that it depends on.
+//! * The model checker (`mpcal-build verify`) explores and validates traces with it. Each result lists the variables
+//!   that it depends on, so that the checker can memoize it.
 //!
 //! Temporal properties are decomposed into [predicates](Predicate) over one state or one step. A program that was
 //! created by [`Program::watching`] also records where its evaluation may differ from TLC's.
 
 mod branches;
-mod builtins;
-mod comparison;
+mod context;
 mod coverage;
-mod detector;
-mod difference;
-mod environment;
-mod expression;
-mod forms;
+mod fault;
 mod generated;
-mod guard;
-mod membership;
+mod initial;
+mod inputs;
+mod limitation;
+mod lower;
 mod obligations;
+mod observation;
 mod predicate;
 mod process_encoding;
 mod program;
+mod property_code;
 mod section;
+mod section_code;
 mod step_matching;
 mod suspects;
-mod truth;
+mod warnings;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -39,14 +38,15 @@ use mpcal_values::Value;
 
 pub use self::branches::{Arm, Branch};
 pub use self::coverage::Coverage;
-pub use self::expression::Fault;
+pub use self::fault::Fault;
 pub use self::generated::{BackingVariable, Ref};
-pub use self::obligations::{ConfiguredProperty, Obligation, Predicate, Temporal};
-pub use self::predicate::{Evaluation, Part, StateView};
+pub use self::obligations::{ConfiguredProperty, Obligation, Temporal};
+pub use self::predicate::{Evaluation, Part, Predicate, StateView};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Successors, Transition};
 pub use self::step_matching::Effects;
 pub use self::suspects::Suspects;
+pub use self::warnings::difference_warning;
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;
 use crate::front::configuration::Configuration;
@@ -112,7 +112,8 @@ pub fn coverage(compilation: &Compilation, steps: usize) -> Result<Coverage, Str
         format!("{}:{}: {}", file.path, file.line(e.span.start), file.slice(e.span))
     };
     with_stack(|| {
-        let program = Program::new(model.clone(), normal.clone(), &configured_constants(compilation).collect())?;
+        let mut program = Program::new(model.clone(), normal.clone(), &configured_constants(compilation).collect())?;
+        program.is_counting = true;
         coverage::coverage(&program, types, steps, &describe)
     })
     .map_err(|fault| format!("error: {}", fault.message))
@@ -146,7 +147,7 @@ fn explore_states(
         if state.has_ended() {
             ends.insert(state.globals.clone());
         }
-        let next = program.successors(&state, None)?;
+        let next = program.successors(&state)?;
         stuck += usize::from(next.is_empty() && !state.has_ended());
         stack.extend(next);
     }

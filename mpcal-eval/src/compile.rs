@@ -15,6 +15,7 @@ mod assign;
 mod binders;
 mod builtins;
 mod calls;
+mod embedding;
 mod frames;
 mod guard;
 mod member;
@@ -176,16 +177,23 @@ impl<'s> Compiler<'s> {
         if let Code::Constant(_) = code {
             return code;
         }
-        if let Ok(value) = self.machine.enter_bounded(budget, |m| code.run(m)) {
+        let folded = self.machine.enter_bounded(budget, |m| code.run(m));
+        // A difference from TLC is reported only if the search reaches the term.
+        if let (Ok(value), 0) = (folded, self.machine.withheld) {
             return Code::Constant(value);
         }
         let at = self.machine.constants.len();
         self.machine.constants.push(ValueId::NONE);
         Code::new(move |m| {
-            if m.constants[at] == ValueId::NONE {
-                m.constants[at] = code.run(m)?;
+            if m.constants[at] != ValueId::NONE {
+                return Ok(m.constants[at]);
             }
-            Ok(m.constants[at])
+            let value = code.run(m)?;
+            // A cached value would skip the differences from TLC that the callers have yet to record.
+            if m.withheld == 0 {
+                m.constants[at] = value;
+            }
+            Ok(value)
         })
     }
 
@@ -208,7 +216,16 @@ impl<'s> Compiler<'s> {
     fn form(&mut self, t: Scoped<'s>) -> Code {
         let location = t.term.location;
         match &t.term.kind {
-            TermKind::Literal(value) => Code::Constant(self.machine.store.intern_value(value)),
+            TermKind::Literal(value) => {
+                let value = self.machine.store.intern_value(value);
+                match self.machine.is_watching.then(|| self.machine.difference_in(value)).flatten() {
+                    Some(difference) => Code::at(location, move |m| {
+                        m.notice(difference);
+                        Ok(value)
+                    }),
+                    None => Code::Constant(value),
+                }
+            }
             TermKind::Variable(variable) => Code::Variable(*variable as u32),
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.reference(t),
             TermKind::Builtin(builtin, operands) => self.builtin(t, *builtin, operands),

@@ -2,6 +2,7 @@
 //!
 //! A [`Program`] compiles a [`Spec`](spec::Spec) to closures, and an [`Evaluator`] computes its states, successors and
 //! predicates on one thread. `mpcal-compiler` builds a `Spec` from source text, and `mpcal-check` searches the states.
+//! The module [`embedded`] evaluates separate terms, such as the expressions of a critical section.
 //!
 //! Three techniques make evaluation fast:
 //!
@@ -28,6 +29,8 @@
 #![warn(unnameable_types, unreachable_pub)]
 
 mod compile;
+mod difference;
+pub mod embedded;
 mod host;
 pub mod library;
 mod machine;
@@ -36,6 +39,7 @@ pub mod spec;
 mod value;
 
 pub use self::compile::Temporal;
+pub use self::difference::Difference;
 pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
 pub use self::program::{Check, Checks, Evaluator, Program, SetupError, Successor};

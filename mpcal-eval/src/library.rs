@@ -15,6 +15,7 @@ mod sequences;
 mod sequences_ext;
 mod tlc;
 
+pub(crate) use self::sequences::units;
 pub(crate) use self::tlc::CACHE;
 use crate::machine::{Eval, Machine, Operator};
 use crate::spec::{Builtin, NativeId};

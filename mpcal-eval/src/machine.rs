@@ -12,22 +12,24 @@ mod run;
 mod sets;
 mod state;
 mod symbolic;
+mod watch;
 
 use std::sync::Arc;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
 pub(crate) use self::layout::{Layout, Shape};
 pub(crate) use self::memo::{MemoTables, Site};
-pub(crate) use self::run::Run;
+use self::run::Run;
 pub use self::run::{Options, Statistics};
 pub(crate) use self::sets::Operation;
 use self::sets::OperationCache;
 pub(crate) use self::state::{ReadSet, Registers, NEXT, NOW};
 pub(crate) use self::symbolic::Size;
-use crate::spec::{Dialect, Location};
-use crate::value::{Kind, SharedValues, Store, ValueId};
+use crate::difference::Difference;
+use crate::spec::{Dialect, Location, Spec};
+use crate::value::{Kind, Names, SharedStore, SharedValues, Store, ValueId};
 
 /// An evaluation that has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +58,8 @@ pub enum ErrorKind {
 }
 
 impl Error {
-    pub(crate) fn new(message: impl Into<String>, location: Option<Location>) -> Self {
+    /// Creates an error of the kind [`ErrorKind::Evaluation`].
+    pub fn new(message: impl Into<String>, location: Option<Location>) -> Self {
         Self { kind: ErrorKind::Evaluation, message: message.into(), location }
     }
 }
@@ -107,6 +110,18 @@ pub(crate) struct Machine {
     pub(crate) is_replaying: bool,
     /// The text of the arguments of the action on the current path, while [`MemoTables::is_tracing`] is set.
     pub(crate) traced_arguments: Vec<String>,
+    /// `true` to fail wherever the generated Rust fails, even if TLC would not evaluate the failing part.
+    pub(crate) is_strict: bool,
+    /// `true` to detect differences from TLC.
+    pub(crate) is_watching: bool,
+    /// The difference that the running operation has noticed.
+    noticed: Option<Difference>,
+    /// One bit for each kind of difference that an enclosing term has yet to record.
+    pub(crate) withheld: u32,
+    /// The differences that this thread has already added to the shared set.
+    recorded: HashSet<(Location, Difference)>,
+    /// The number of evaluations of each [counted](crate::spec::Builtin::Counted) term.
+    pub(crate) counts: Vec<u64>,
     /// The work done so far, in units of roughly one loop iteration.
     pub(crate) work: u64,
     next_check: u64,
@@ -124,9 +139,10 @@ fn stack_address() -> usize {
 }
 
 impl Machine {
-    pub(crate) fn new(store: Store, shared: SharedValues, run: Arc<Run>) -> Self {
+    pub(crate) fn new(spec: &Spec, dialect: Dialect, options: Options) -> Self {
+        let run = Arc::new(Run::new(options, spec.libraries.clone()));
         let mut machine = Self {
-            store,
+            store: Store::new(Arc::new(Names::new(&spec.names, dialect)), dialect),
             stack: Vec::new(),
             locals: Vec::new(),
             cells: Vec::new(),
@@ -140,12 +156,18 @@ impl Machine {
             memo: MemoTables::default(),
             operations: OperationCache::default(),
             intervals: Vec::new(),
-            shared,
+            shared: SharedValues::new(Arc::new(SharedStore::new())),
             random: fastrand::Rng::with_seed(run.options.seed),
             run,
             level: 0,
             is_replaying: false,
             traced_arguments: Vec::new(),
+            is_strict: false,
+            is_watching: dialect == Dialect::Rust,
+            noticed: None,
+            withheld: 0,
+            recorded: HashSet::default(),
+            counts: Vec::new(),
             work: 0,
             next_check: CHECK_INTERVAL,
             work_limit: u64::MAX,
@@ -160,7 +182,7 @@ impl Machine {
     /// Runs `work` as an outermost evaluation, and returns its error by value.
     #[inline]
     pub(crate) fn enter<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Result<T, Error> {
-        self.stack_base = stack_address();
+        (self.stack_base, self.noticed, self.withheld) = (stack_address(), None, 0);
         work(self).map_err(|failed| {
             self.stack.clear();
             self.take_error(failed)
@@ -251,6 +273,15 @@ impl Machine {
         }))
     }
 
+    /// Assigns a local. An error is raised only when the local is used.
+    #[inline]
+    pub(crate) fn bind_or_defer(&mut self, local: u32, value: Result<ValueId, Error>) {
+        self.locals[local as usize] = value.unwrap_or_else(|error| {
+            self.deferred.insert(local, error);
+            ValueId::NONE
+        });
+    }
+
     #[cold]
     fn raise_deferred(&mut self, local: u32) -> Failed {
         let error = self.deferred.get(&local).cloned();
@@ -333,8 +364,11 @@ impl Machine {
 
     #[cold]
     fn large_integer(&mut self, number: i64) -> Eval {
-        if self.store.dialect == Dialect::Tlc && i32::try_from(number).is_err() {
-            return Err(self.fail(format!("integer overflow: {number} does not fit in 32 bits")));
+        if i32::try_from(number).is_err() {
+            if self.store.dialect == Dialect::Tlc {
+                return Err(self.fail(format!("integer overflow: {number} does not fit in 32 bits")));
+            }
+            self.notice(Difference::LargeInteger);
         }
         Ok(self.store.integer(number))
     }
@@ -355,10 +389,13 @@ impl Machine {
         if one.is_lazy() || other.is_lazy() {
             return self.equal_lazy(one, other);
         }
-        match self.store.incomparable_parts(one, other) {
-            None => Ok(false),
-            Some((one, other)) => Err(self.incomparable(one, other)),
+        if let Some((one, other)) = self.store.incomparable_parts(one, other) {
+            return Err(self.incomparable(one, other));
         }
+        if let Some(difference) = self.is_watching.then(|| self.store.refusal(one, other)).flatten() {
+            self.notice(difference);
+        }
+        Ok(false)
     }
 
     #[cold]

@@ -12,9 +12,10 @@ use mpcal_values::Value;
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
 use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scoped, Temporal};
-use crate::machine::{Code, Error, Machine, Options, Run, Statistics};
+use crate::difference::Difference;
+use crate::machine::{Code, Error, Machine, Options, Statistics};
 use crate::spec::{Behaviour, Location, NamedTerm, Spec};
-use crate::value::{Names, SharedStore, SharedValues, Store, ValueId};
+use crate::value::ValueId;
 
 /// The reason why a specification cannot be checked.
 #[derive(Clone, Debug)]
@@ -100,7 +101,7 @@ fn behaviour<'s>(
             for obligation in compiler.obligations(Scoped::closed(term))? {
                 match obligation {
                     Obligation::Initially(t) => initial.push(t),
-                    Obligation::Steps(_, action) => next.push(action),
+                    Obligation::Steps { action, .. } => next.push(action),
                     Obligation::Temporal(t) => temporal.push(t),
                     Obligation::Invariant(_) => {
                         return error("has a conjunct `[]P`: add `P` and `P'` to its other conjuncts instead")
@@ -139,7 +140,7 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
             let (list, t) = match obligation {
                 Obligation::Initially(t) => (&mut checks.initial, t),
                 Obligation::Invariant(t) => (&mut checks.invariants, t),
-                Obligation::Steps(t, _) => (&mut checks.steps, t),
+                Obligation::Steps { whole, .. } => (&mut checks.steps, whole),
                 Obligation::Temporal(t) => {
                     checks.liveness.push((name.clone(), compiler.temporal(t, 0)?));
                     continue;
@@ -163,9 +164,7 @@ impl Program {
     /// # Errors
     /// Fails if an assumption does not hold, or if the specification or a property has an unsupported form.
     pub fn new(spec: &Spec, options: Options) -> Result<Self, SetupError> {
-        let store = Store::new(Arc::new(Names::new(&spec.names, spec.dialect)), spec.dialect);
-        let (shared, run) = (SharedValues::new(Arc::new(SharedStore::new())), Arc::new(Run::new(options)));
-        let mut compiler = Compiler::new(spec, Machine::new(store, shared, run));
+        let mut compiler = Compiler::new(spec, Machine::new(spec, spec.dialect, options));
         for NamedTerm { term, .. } in &spec.assumptions {
             let code = compiler.expression(Scoped::closed(term));
             let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));
@@ -177,11 +176,13 @@ impl Program {
     }
 
     fn compile<'s>(mut compiler: Compiler<'s>, spec: &'s Spec) -> Result<Self, Error> {
-        let (behaviour, fairness) =
-            match spec.behaviour.as_ref().map(|own| behaviour(&mut compiler, own)).transpose()? {
-                Some((initial, next, fairness)) => (Some((initial, next)), fairness),
-                None => (None, Vec::new()),
-            };
+        // As in TLC, an incomplete specification is ignored if there is nothing to assign or to check.
+        let is_needed = !(spec.variables.is_empty() && spec.invariants.is_empty() && spec.properties.is_empty());
+        let compiled = spec.behaviour.as_ref().map(|own| behaviour(&mut compiler, own));
+        let (behaviour, fairness) = match compiled.filter(|compiled| is_needed || compiled.is_ok()).transpose()? {
+            Some((initial, next, fairness)) => (Some((initial, next)), fairness),
+            None => (None, Vec::new()),
+        };
         let checks = checks(&mut compiler, spec, fairness)?;
         let view = spec.view.as_ref().map(|view| compiler.components(Scoped::closed(&view.term)));
         let mut expression = |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
@@ -277,11 +278,11 @@ impl Program {
         self.prototype.run.registers.lock().insert(Value::Str(name.into()), value);
     }
 
-    /// Returns the terms whose value has depended on the order of names, in which TLC differs from
-    /// [`Dialect::Rust`](crate::spec::Dialect::Rust). Each comes with the chosen value and another candidate.
+    /// Returns the terms for which TLC may have had another result so far, in source order. There are none unless the
+    /// specification has [`Dialect::Rust`](crate::spec::Dialect::Rust).
     #[must_use]
-    pub fn order_dependent_terms(&self) -> Vec<(Location, [String; 2])> {
-        self.prototype.run.order_dependent.lock().clone().into_iter().collect()
+    pub fn differences(&self) -> Vec<(Location, Difference)> {
+        self.prototype.run.differences.lock().iter().copied().collect()
     }
 
     /// Returns a text that is the same for two programs only if their state vectors have the same layout.

@@ -12,6 +12,8 @@ use std::sync::Arc;
 
 use mpcal_values::Value;
 
+use crate::difference::Difference;
+
 /// A specification, together with everything that its configuration asks to check.
 #[derive(Clone, Debug, Default)]
 pub struct Spec {
@@ -25,6 +27,9 @@ pub struct Spec {
     ///
     /// The list may have duplicates and unused entries. A name that is missing comes after all of the listed names.
     pub names: Vec<Arc<str>>,
+    /// The source ranges of the bundled modules. A [`Difference`] inside one is reported at the enclosing
+    /// [`Builtin::LibraryCall`].
+    pub libraries: Vec<Location>,
     /// The `ASSUME` statements, in the order in which they are checked.
     pub assumptions: Vec<NamedTerm>,
     /// The behaviours to explore, or `None` if only the assumptions are checked.
@@ -158,7 +163,7 @@ pub enum TermKind {
     /// `\E x \in S : p`.
     Exists(Vec<Binder>, Box<Term>),
     /// `CHOOSE x \in S : p`.
-    Choose(Box<Binder>, Box<Term>),
+    Choose(Box<Binder>, Box<Term>, ChoiceOrder),
     /// `{x \in S : p}`.
     Filter(Box<Binder>, Box<Term>),
     /// `{e : x \in S}`.
@@ -168,6 +173,21 @@ pub enum TermKind {
     /// A valid term that no explicit-state checker can evaluate, such as `CHOOSE x : p` or `\EE x : F`. Evaluating it is
     /// an error with this message.
     Unsupported(Arc<str>),
+}
+
+/// The order in which TLC tries the elements for a `CHOOSE`. It affects only [`Difference::ChooseOrder`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ChoiceOrder {
+    /// TLC's ascending order.
+    #[default]
+    Sorted,
+    /// An order that does not affect the result, as in a fold with a commutative operator.
+    Irrelevant,
+    /// An unknown order, as in TLC's fold over a bag.
+    Unsorted,
+    /// An unknown order if the elements are sets, as in TLC's fold over `kSubset`.
+    UnsortedSubsets,
 }
 
 /// One bound of a quantifier: `x \in S` or `<<x, y>> \in S`. The form `x, y \in S` is two binders.
@@ -306,6 +326,13 @@ pub enum Builtin {
     Cardinality,
     /// `Assert(condition, message)`, whose message is evaluated only if the condition is false.
     Assert,
+    /// The value of the operand. Each evaluation increments the counter with this index.
+    Counted(u32),
+    /// The value of the operand, for which TLC has this difference.
+    Differs(Difference),
+    /// The value of the first operand, a call of an operator that TLC implements in Java. The other operands are the
+    /// arguments of the call, all of which TLC evaluates.
+    LibraryCall,
     /// Any other operator of a standard or community module that is implemented in Rust.
     Native(NativeId),
 }
@@ -342,7 +369,7 @@ impl Term {
             | TermKind::Function(binders, body) => {
                 binders.iter().map(|binder| &binder.set).chain([&**body]).for_each(visit);
             }
-            TermKind::Choose(binder, body) | TermKind::Filter(binder, body) => {
+            TermKind::Choose(binder, body, _) | TermKind::Filter(binder, body) => {
                 visit(&binder.set);
                 visit(body);
             }

@@ -4,6 +4,8 @@
 //! [`Store`]. Two explicit values are therefore equal exactly if their ids are equal, and any value can be the key of a
 //! memo table.
 
+mod comparable;
+mod exchange;
 mod heap;
 mod names;
 mod order;
@@ -11,6 +13,7 @@ mod shared;
 mod store;
 mod text;
 
+pub(crate) use self::exchange::Exchange;
 pub(crate) use self::names::Names;
 pub(crate) use self::shared::{SharedStore, SharedValues, Unstorable};
 pub(crate) use self::store::{Store, Symbolic};
@@ -139,6 +142,12 @@ impl ValueId {
     #[inline(always)]
     pub(crate) fn is_function(self) -> bool {
         self.tag() == FUNCTION
+    }
+
+    /// Returns `true` for an explicit set or function.
+    #[inline(always)]
+    pub(crate) fn is_collection(self) -> bool {
+        self.is_set() || self.is_function()
     }
 
     /// Returns `true` for a symbolic value or a place. Such a value must be forced before it is compared or stored.

@@ -2,11 +2,11 @@
 //!
 //! The *archetype engine* runs the critical sections of an MPCal model, and reports steps by process and label. The
 //! *plain engine* evaluates any TLA+ specification. It gets every module without an MPCal block, and the translation of
-//! every model that the archetype engine refuses.
+//! every model that the archetype engine refuses. Both use `mpcal-eval`, and the choice is made before the search.
 
 use std::path::Path;
 
-use mpcal_check::{Failure, Specification};
+use mpcal_check::{Code, Interpreted, SetupError, Specification};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, with_stack, Compilation, Source, SpecCompilation};
 
@@ -23,60 +23,24 @@ pub(super) enum Engine {
     Plain,
 }
 
-/// A limit of the archetype engine that a model has reached. Unlike an error, it says nothing about the model.
-pub(super) struct Refusal {
-    reason: String,
-    /// `true` if the search had already begun, and may have saved a checkpoint.
-    pub(super) has_searched: bool,
-}
+/// The reason why the archetype engine cannot check a model. Unlike an error, it says nothing about the model.
+pub(super) struct Refusal(String);
 
-/// The phrases by which the archetype engine's messages name a limit.
-///
-/// Liveness under `SYMMETRY` or `VIEW` is not among them. Its verdict can be wrong, so the user must ask for it.
-const LIMITS: [&str; 9] = [
-    "is not supported",
-    "is too large",
-    "cannot enumerate the infinite set",
-    "` cannot be evaluated: ",
-    "this property cannot be checked",
-    "cannot be checked under a CONSTRAINT",
-    "cannot be checked under an ACTION_CONSTRAINT",
-    "a recursive temporal formula",
-    "cannot evaluate a primed expression",
-];
-
-impl Refusal {
-    /// Returns the refusal if `message`, an error of the archetype engine before its search, names one of its limits.
-    pub(super) fn of_error(message: &str) -> Option<Self> {
-        // The plain engine would list such a set of initial states until memory or disk space ran out.
-        Self::of_message(message).filter(|_| !counts_beyond_64_bits(message))
+impl Engine {
+    /// Sets up the archetype engine for a model, or returns `Err` if the plain engine must take over.
+    pub(super) fn interpreted(
+        self,
+        compilation: &Compilation,
+        code: Option<Code>,
+    ) -> Result<Result<Interpreted, String>, Refusal> {
+        if self != Self::Automatic || code.is_some() {
+            return Ok(Interpreted::with_warnings(compilation, code));
+        }
+        match Interpreted::if_supported(compilation) {
+            Err(SetupError::Unsupported(reason)) => Err(Refusal(reason)),
+            system => Ok(system.map_err(|error| error.to_string())),
+        }
     }
-
-    fn of_message(message: &str) -> Option<Self> {
-        let reason = message.trim_start_matches("error: ").replace("; check it with `mpcal-build tlc`", "");
-        LIMITS.iter().any(|limit| reason.contains(limit)).then_some(Self { reason, has_searched: false })
-    }
-
-    /// Returns the refusal if a search or a walk has failed because of a limit.
-    pub(super) fn of_failure(failure: &Failure) -> Option<Self> {
-        let refusal = match failure {
-            Failure::Invariant(_) | Failure::Property(..) => None,
-            Failure::Step(_) | Failure::Evaluation(..) => {
-                // The text of an assertion and the strings in a value are the user's, and can say anything.
-                let message = failure.to_string();
-                let own = without_strings(&message);
-                let is_assertion = own.contains("Assert: ") || own.contains("assertion failed");
-                Self::of_message(&message).filter(|_| !is_assertion && Self::of_message(&own).is_some())
-            }
-        };
-        refusal.map(|refusal| Self { has_searched: true, ..refusal })
-    }
-}
-
-/// Returns `message` without the string literals that it quotes.
-fn without_strings(message: &str) -> String {
-    let unescaped = message.replace("\\\\", "").replace("\\\"", "");
-    unescaped.split('"').step_by(2).collect()
 }
 
 /// Returns a warning if `system` has a liveness property whose verdict `SYMMETRY` or `VIEW` can falsify.
@@ -84,15 +48,6 @@ pub(super) fn liveness_risk(system: &Specification, compilation: &SpecCompilatio
     let (spec, property) = (compilation.spec()?, system.properties().first()?);
     let reduction = spec.symmetry.as_ref().map(|_| "SYMMETRY").or(spec.view.as_ref().map(|_| "a VIEW"))?;
     Some(format!("checking the liveness property {} under {reduction} can give a wrong verdict", property.name))
-}
-
-/// Returns `true` if `message` gives the size of a set as a power, as in `20^20`, that does not fit in 64 bits.
-fn counts_beyond_64_bits(message: &str) -> bool {
-    let power = |word: &str| {
-        let (base, exponent) = word.split_once('^')?;
-        Some((base.parse::<u64>().ok()?, exponent.parse::<u32>().ok()?))
-    };
-    message.split(' ').filter_map(power).any(|(base, exponent)| base.checked_pow(exponent).is_none())
 }
 
 /// Compiles `file`, prints its diagnostics, and calls the engine that can check it, on a large stack.
@@ -128,11 +83,10 @@ pub(super) fn route(
             if is_checkable {
                 match archetypes(&compilation) {
                     Ok(exit) => return Ok(exit),
-                    Err(limit) if is_automatic => refusal = Some(limit),
-                    Err(limit) => return Err(report::model_error(format, file, &limit.reason)),
+                    Err(limit) => refusal = Some(limit),
                 }
             }
-            let reason = &refusal.as_ref().ok_or(Exit::Failure)?.reason;
+            let Refusal(reason) = refusal.as_ref().ok_or(Exit::Failure)?;
             report::note(
                 format,
                 &format!("checking the model's TLA+ translation instead of its archetypes ({reason})"),
@@ -161,11 +115,9 @@ fn take_refusals(
     let is_refusal = |d: &Diagnostic| {
         let is_requested = d.code == "multiple-writes" || config.deny.iter().any(|code| code == d.code);
         // The archetype engine does not know the names that the translation defines, such as `Next`.
-        let looks_like_limit = d.code == "unknown-name" || Refusal::of_message(&d.message).is_some();
+        let looks_like_limit = matches!(d.code, "unknown-name" | "configuration");
         let is_limit = !spec.has_errors() || (looks_like_limit && !is_shared(d));
-        // These errors warn of an entry that has no effect, in TLC as in the plain engine.
-        let is_pitfall = [&d.message, &d.primary.text].iter().any(|text| text.contains("TLC would"));
-        is_error(&d) && is_limit && !is_requested && !is_pitfall && d.code != "no-block"
+        is_error(&d) && is_limit && !is_requested && !matches!(d.code, "no-block" | "ignored-override")
     };
     let first = diagnostics.iter().find(|d| is_refusal(d))?;
     let file = compilation.sources().file(first.primary.span);
@@ -175,7 +127,7 @@ fn take_refusals(
     };
     let reason = format!("{}:{}: {reason}", file.path, file.line(first.primary.span.start));
     diagnostics.retain(|d| !is_refusal(d));
-    (!diagnostics.iter().any(|d| is_error(&d))).then_some(Refusal { reason, has_searched: false })
+    (!diagnostics.iter().any(|d| is_error(&d))).then_some(Refusal(reason))
 }
 
 /// Fails unless `compilation` has an MPCal block or a PlusCal algorithm, which `flag` needs.

@@ -216,7 +216,7 @@ impl Verify {
             config,
             engine,
             format,
-            |compilation| run.archetypes(compilation, linked),
+            |compilation| run.archetypes(compilation, engine, linked),
             |compilation, refusal| run.plain(compilation, refusal),
         )
     }

@@ -4,7 +4,7 @@ use std::io::{self, BufRead, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use mpcal_check::{End, InteractiveStepper, Interpreted, Specification, SpecificationOptions, State, System, Worker};
+use mpcal_check::{End, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{Compilation, Sources, SpecCompilation};
 
@@ -58,10 +58,8 @@ impl Walk {
     }
 
     fn archetypes(&self, compilation: &Compilation, config: &Config, format: MessageFormat) -> Result<Exit, Refusal> {
-        let fail = |message: String| {
-            Refusal::of_error(&message).map_or_else(|| Ok(report::model_error(format, &self.file, &message)), Err)
-        };
-        let system = match Interpreted::with_warnings(compilation, None) {
+        let fail = |message: String| Ok(report::model_error(format, &self.file, &message));
+        let system = match Engine::Automatic.interpreted(compilation, None)? {
             Ok(system) => system,
             Err(message) => return fail(message),
         };
@@ -69,9 +67,6 @@ impl Walk {
             Ok(walk) => walk,
             Err(message) => return fail(message),
         };
-        if let Some(refusal) = walk.failure().and_then(Refusal::of_failure) {
-            return Err(refusal);
-        }
         let warnings = || report::apply_deny(config, system.warnings());
         Ok(interact(walk, true, compilation.sources(), warnings, format).unwrap_or_else(|exit| exit))
     }
@@ -141,9 +136,6 @@ fn describe<W: Worker>(walk: &InteractiveStepper<W>, before: Option<&State>, has
         state.as_ref().map_or_else(|| "choose an initial state:\n".to_owned(), |state| state.since(before).to_string());
     if let Some(failure) = walk.failure() {
         text += &format!("{failure}\n");
-        if has_processes && Refusal::of_failure(failure).is_some() {
-            text += "help: `walk --as-tla` steps through the TLA+ translation, which does not have this limit\n";
-        }
     }
     text += match walk.end() {
         Some(End::Done) => "the behaviour has ended: no step is left\n",

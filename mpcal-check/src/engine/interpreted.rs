@@ -1,7 +1,7 @@
 //! The transition system of an interpreted model, with the invariants and properties that its TLC configuration names.
 //!
-//! The compiler's interpreter runs the critical sections and evaluates the predicates. The results of both are
-//! memoized. The key for a critical section is the process's local state plus the values of the variables that the
+//! The compiler's interpreter runs the critical sections and evaluates the predicates, both with `mpcal-eval`. The
+//! results are memoized. The key for a critical section is the process's local state plus the values of the variables that the
 //! section accesses. The key for a predicate is the values of the variables that it reads.
 //!
 //! Generated code can compute the successors instead, but the predicates are always interpreted. There are two reasons
@@ -16,6 +16,7 @@ mod engine;
 mod observer;
 mod predicate_cache;
 pub(crate) mod sections;
+mod setup;
 pub(crate) mod trace_state;
 mod warnings;
 
@@ -23,10 +24,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::eval::{
-    self, ConfiguredProperty, Fault, Obligation, Predicate, Process, Program, Role, StateView, Successors, Suspects,
-    Temporal,
-};
+use mpcal_compiler::eval::{self, Fault, Predicate, Process, Program, StateView, Successors, Suspects};
 use mpcal_compiler::{Compilation, Sources, Span};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
@@ -38,13 +36,12 @@ use self::sections::Sections;
 use crate::collections::interner::Interner;
 use crate::engine::code::Code;
 use crate::engine::memo::{MemoTable, Outcomes, StateDelta};
+use crate::engine::specification::SetupError;
 use crate::model::report::Report;
 use crate::model::system::{fairness_of, Component, ComponentValue, Failure, Fairness, StateVector, System};
 use crate::search::limits::Progress;
-use crate::search::liveness::{Formula, Property};
+use crate::search::liveness::Property;
 use crate::search::{check, Error, SearchOptions};
-
-const NO_START: &str = "the specification has no initial state, so nothing would be checked";
 
 /// A [`System`] that interprets a model and checks the invariants and properties that its TLC configuration names.
 ///
@@ -138,7 +135,7 @@ struct ModelContext {
     /// variable. Only a user-defined specification can add such actions. `None` if the specification has none.
     idle: Option<usize>,
     /// The state predicates that occur in liveness properties, as indices into `predicates`. In a liveness formula,
-    /// [`Formula::Holds`] with the number `i` refers to element `i` of this list.
+    /// [`Formula::Holds`](crate::search::liveness::Formula::Holds) with the number `i` refers to element `i` of this list.
     temporal_predicates: Vec<usize>,
     canonicalizer: Canonicalizer,
     alias: Option<Predicate>,
@@ -170,7 +167,7 @@ impl Interpreted {
     ///
     /// Returns the rendered error report if the model or its configuration is invalid or unsupported.
     pub fn new(compilation: &Compilation) -> Result<Self, String> {
-        Self::of(compilation, None, false)
+        Self::of(Program::of(compilation)?, compilation, None, false)?.without_unsound_liveness()
     }
 
     /// Creates the system like [`new`](Self::new), but computes successors with `code`, the code generated from the
@@ -181,7 +178,9 @@ impl Interpreted {
     /// Returns the rendered error report if the model is invalid, or if the initial states of `code` differ from the
     /// model's.
     pub fn with_code(compilation: &Compilation, code: Code) -> Result<Self, String> {
-        Self::of(compilation, Some(code), false)?.with_checked_code()
+        Self::of(Program::of(compilation)?, compilation, Some(code), false)?
+            .without_unsound_liveness()?
+            .with_checked_code()
     }
 
     /// Creates the system like [`new`](Self::new), or like [`with_code`](Self::with_code) if `code` is given, and makes
@@ -193,11 +192,30 @@ impl Interpreted {
     ///
     /// Fails in the same cases as [`new`](Self::new) and [`with_code`](Self::with_code).
     pub fn with_warnings(compilation: &Compilation, code: Option<Code>) -> Result<Self, String> {
-        let system = Self::of(compilation, code, true)?;
+        let system = Self::of(Program::watching(compilation)?, compilation, code, true)?.without_unsound_liveness()?;
         if system.shared.code.is_some() {
             system.with_checked_code()
         } else {
             Ok(system)
+        }
+    }
+
+    /// Creates the system like [`with_warnings`](Self::with_warnings), unless its search may reach a feature that only a
+    /// [`Specification`](crate::Specification) supports.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`SetupError::Unsupported`] with that feature, or else the error of [`new`](Self::new).
+    pub fn if_supported(compilation: &Compilation) -> Result<Self, SetupError> {
+        let program = Program::watching(compilation).map_err(SetupError::Configuration)?;
+        if let Some(limitation) = program.limitation() {
+            return Err(SetupError::Unsupported(describe_fault(compilation.sources(), &limitation)));
+        }
+        let system = Self::of(program, compilation, None, true).map_err(SetupError::Configuration)?;
+        // Liveness under `SYMMETRY` or `VIEW` can have a wrong verdict, so the user must ask for that.
+        match system.constrained_liveness() {
+            Some(reason) => Err(SetupError::Unsupported(reason)),
+            None => system.without_unsound_liveness().map_err(SetupError::Configuration),
         }
     }
 
@@ -249,93 +267,6 @@ impl Interpreted {
         self
     }
 
-    fn of(compilation: &Compilation, code: Option<Code>, warns: bool) -> Result<Self, String> {
-        let program = if warns { Program::watching(compilation)? } else { Program::of(compilation)? };
-        let sources = compilation.sources().clone();
-        let report = |fault: Fault| format!("error: {}", describe_fault(&sources, &fault));
-        let skipped =
-            program.check_assumptions().map_err(report)?.into_iter().map(|at| file_and_line(&sources, at)).collect();
-        let states = program.initial().map_err(report)?;
-        let first = states.first().ok_or(format!("error: {NO_START}"))?.processes.clone();
-        let questions = program.properties(&first).map_err(report)?;
-        let mut shared = ModelContext {
-            globals: program.globals().map(|_| Interner::default()).collect(),
-            processes: first.iter().map(|_| Interner::default()).collect(),
-            suspects: (warns && code.is_some()).then(|| Suspects::of(&program, compilation)),
-            program,
-            sources,
-            code,
-            alias: None,
-            first,
-            predicates: Vec::new(),
-            predicate_results: SharedResults::default(),
-            invariants: Vec::new(),
-            initially: Vec::new(),
-            constraints: Vec::new(),
-            action_constraints: Vec::new(),
-            steps: Vec::new(),
-            idle: None,
-            temporal_predicates: Vec::new(),
-            canonicalizer: Canonicalizer::default(),
-            initial: Vec::new(),
-        };
-        if shared.program.has_stuttering_actions() {
-            shared.idle = Some(shared.predicates.len());
-            shared.predicates.push(NamedPredicate { name: "the specification".into(), kind: PredicateKind::Idle });
-        }
-        let mut properties = Vec::new();
-        for asked in questions {
-            match (asked.role, &asked.claim) {
-                (Role::View, Obligation::Always(view)) => shared.canonicalizer.view = Some(view.clone()),
-                (Role::Alias, Obligation::Always(alias)) => shared.alias = Some(alias.clone()),
-                (Role::Symmetry, Obligation::Always(set)) => {
-                    let permuted = shared.canonicalizer.add_symmetry(&shared.program, set, &shared.first);
-                    permuted.map_err(|why| format!("error: {why}"))?;
-                }
-                _ => properties.extend(shared.register(asked)),
-            }
-        }
-        properties.iter().try_for_each(Property::check_size).map_err(|why| format!("error: {why}"))?;
-        if let Some(property) = properties.first() {
-            let cut = "fairness cannot be decided for a behaviour that a constraint cuts off";
-            let reasons = [
-                (!shared.constraints.is_empty(), "a CONSTRAINT", cut),
-                (!shared.action_constraints.is_empty(), "an ACTION_CONSTRAINT", cut),
-                (
-                    shared.canonicalizer.view.is_some(),
-                    "a VIEW",
-                    "states with the same view may have different successors",
-                ),
-                (
-                    shared.canonicalizer.is_symmetric(),
-                    "SYMMETRY",
-                    "fairness applies to individual processes, which symmetry reduction does not distinguish",
-                ),
-            ];
-            if let Some((_, reduction, why)) = reasons.iter().find(|(is_so, ..)| *is_so) {
-                return Err(format!(
-                    "error: the property {} cannot be checked under {reduction}: {why}",
-                    property.name
-                ));
-            }
-        }
-        let rows = match &shared.code {
-            Some(code) => code.initial.clone(),
-            None => states.iter().map(|state| shared.row(&state.view())).collect(),
-        };
-        let mut shared = Arc::new(shared);
-        let initial = filter_initial_states(&shared, rows).map_err(|why| format!("error: {why}"))?;
-        Arc::get_mut(&mut shared).expect("no worker holds a reference yet").initial = initial;
-        Ok(Self {
-            shared,
-            memo: Arc::default(),
-            properties,
-            skipped,
-            display: DisplayOptions::default(),
-            warnings_file: Mutex::default(),
-        })
-    }
-
     /// Returns the names of the invariants and properties that are checked, each once. Constraints are not included.
     #[must_use]
     pub fn property_names(&self) -> Vec<&str> {
@@ -372,44 +303,6 @@ impl Interpreted {
 }
 
 impl ModelContext {
-    /// Adds an invariant, constraint or property from the TLC configuration to the predicates that the search
-    /// evaluates.
-    ///
-    /// A liveness property cannot be decided during the search, so only the state predicates inside its formula are
-    /// added. The property is then returned, for the caller to check later. In all other cases the result is `None`.
-    fn register(&mut self, ConfiguredProperty { name, role, claim }: ConfiguredProperty) -> Option<Property> {
-        let name: Arc<str> = (&*name).into();
-        let (predicates, kind) = match claim {
-            Obligation::Always(p) if role == Role::Constraint => (&mut self.constraints, PredicateKind::State(p)),
-            Obligation::Always(p) => (&mut self.invariants, PredicateKind::State(p)),
-            Obligation::Initially(p) => (&mut self.initially, PredicateKind::State(p)),
-            Obligation::Steps(a, v) if role == Role::ActionConstraint => {
-                (&mut self.action_constraints, PredicateKind::Step(a, v))
-            }
-            Obligation::Steps(a, v) => (&mut self.steps, PredicateKind::Step(a, v)),
-            Obligation::Temporal(formula) => return Some(Property { formula: self.formula(&name, formula), name }),
-        };
-        predicates.push(self.predicates.len());
-        self.predicates.push(NamedPredicate { name, kind });
-        None
-    }
-
-    /// Converts a temporal formula of the property `name` to the form that the liveness checker uses. Each state
-    /// predicate in the formula is moved into `predicates`, and the result refers to it by its index in
-    /// `temporal_predicates`.
-    fn formula(&mut self, name: &Arc<str>, formula: Temporal) -> Formula {
-        match formula {
-            Temporal::Holds(p) => {
-                self.temporal_predicates.push(self.predicates.len());
-                self.predicates.push(NamedPredicate { name: name.clone(), kind: PredicateKind::State(p) });
-                Formula::Holds(self.temporal_predicates.len() - 1)
-            }
-            Temporal::Not(inner) => !self.formula(name, *inner),
-            Temporal::All(parts) => Formula::All(parts.into_iter().map(|part| self.formula(name, part)).collect()),
-            Temporal::Always(inner) => self.formula(name, *inner).always(),
-        }
-    }
-
     /// Returns the index of the state vector's exclusion flag. The flag is 1 if the step into the state violated an
     /// action constraint. Returns `None` if there are no action constraints, because state vectors then have no such
     /// flag.
@@ -493,26 +386,6 @@ impl ModelContext {
         let failure = fault.map(|fault| Failure::Step(describe_fault(&self.sources, &fault).into()));
         (touched, Outcomes { transitions: ways.into_iter().map(way).collect(), failure, is_done: process.has_ended() })
     }
-}
-
-/// Returns the states in which the search starts, concatenated into one vector.
-///
-/// `rows` holds the states that the algorithm's variable declarations allow. The specification's initial predicate can
-/// be stricter, so the states that do not satisfy it are dropped.
-fn filter_initial_states(shared: &Arc<ModelContext>, rows: Vec<Vec<u32>>) -> Result<Vec<u32>, String> {
-    let (engine, mut all) = (Engine::new(shared).map_err(|why| why.0)?, Vec::new());
-    for row in rows {
-        if engine
-            .with_state(&row, |seen| shared.program.allows_initial_state(seen))
-            .map_err(|fault| describe_fault(&shared.sources, &fault))?
-        {
-            all.extend(row.into_iter().chain(shared.exclusion_component().map(|_| 0)));
-        }
-    }
-    if all.is_empty() && !shared.first.is_empty() {
-        return Err(NO_START.to_owned());
-    }
-    Ok(all)
 }
 
 /// Formats an evaluation error with its source location.

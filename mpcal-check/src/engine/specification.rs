@@ -48,7 +48,7 @@ pub struct SpecificationOptions {
     pub is_simulation: bool,
 }
 
-/// The reason why a [`Specification`] cannot be created. Each message includes the source location, if there is one.
+/// The reason why a system cannot be created. Each message includes the source location, if there is one.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum SetupError {
@@ -58,6 +58,9 @@ pub enum SetupError {
     Assumption(String),
     /// The specification did not compile, or the configuration names a formula that cannot be checked.
     Configuration(String),
+    /// The model is valid, but needs a feature that [`Interpreted`](crate::Interpreted) lacks. A [`Specification`] can
+    /// check its translation.
+    Unsupported(String),
     /// The initial predicate cannot be evaluated.
     Initial(String),
     /// An evaluation was abandoned because of the time limit, an interrupt or the memory budget.
@@ -69,6 +72,7 @@ impl fmt::Display for SetupError {
         let (Self::FalseAssumption(_, message)
         | Self::Assumption(message)
         | Self::Configuration(message)
+        | Self::Unsupported(message)
         | Self::Initial(message)
         | Self::Stopped(message)) = self;
         f.write_str(message)
@@ -313,16 +317,11 @@ impl Specification {
         checks.fairness.is_empty() && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
     }
 
-    /// Returns a warning for each `CHOOSE` that followed the order of the generated Rust where TLC may choose another
-    /// value. Only a module with an algorithm follows that order.
+    /// Returns a warning for each term that was evaluated as in the generated Rust where TLC may have another result.
+    /// Only a module with an algorithm follows the generated Rust.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        let warning = |(at, [chosen, other]): (Location, [String; 2])| {
-            Diagnostic::warning("choose-order", span(at), "TLC may choose another value here")
-                .because(format!("both {chosen} and {other} qualify; the generated Rust and this check take the first"))
-                .help("make the condition select one value, or use `with` or `\\E` if any value will do")
-        };
-        self.context.program.order_dependent_terms().into_iter().map(warning).collect()
+        self.context.program.differences().into_iter().map(mpcal_compiler::eval::difference_warning).collect()
     }
 
     /// Returns the definition of the action that a counterexample shows as `label`, such as `Send(1)`.

@@ -2,7 +2,7 @@
 //!
 //! The table is the single source of truth about operators. The lexer reads their spellings from it, the parser their
 //! fixity and precedence, the resolver their module and arity, and type inference their signature. The Rust back end
-//! and the interpreter read the runtime function that evaluates each operator.
+//! reads the runtime function that evaluates each operator.
 //!
 //! Precedences follow SANY, the standard TLA+ parser. They match table 6 in section 15.2.1 of *Specifying Systems*,
 //! except that SANY gives `SUBSET`, `UNION` and `DOMAIN` the precedence of `\X`.
@@ -13,9 +13,6 @@ mod op;
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::OnceLock;
-
-#[cfg(feature = "interpret")]
-use mpcal_values::{operators as rt, Data, Eval, Seq, Set, Value};
 
 pub use self::op::Op;
 
@@ -34,13 +31,13 @@ pub enum Fixity {
     Call(usize),
 }
 
-/// The way in which generated code and the interpreter evaluate an operator.
+/// The way in which generated code evaluates an operator.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Runtime {
     /// The operator is a call to a function in `mpcal_values::operators`.
     Function(Function),
-    /// The operator has no runtime function: the interpreter and the Rust back end each implement it themselves.
+    /// The operator has no runtime function: the Rust back end implements it itself.
     /// Examples are comparisons and short-circuiting operators.
     Form,
     /// The operator cannot be executed. The string gives the reason, for use in error messages.
@@ -54,10 +51,6 @@ pub struct Function {
     pub name: &'static str,
     /// `true` if the function returns an error in the cases where TLC reports one, and `false` if it cannot fail.
     pub fails: bool,
-    /// The entry point through which the interpreter calls this function. Its arguments and result are dynamically
-    /// typed `Value`s.
-    #[cfg(feature = "interpret")]
-    pub dynamic: fn(&[Value]) -> Eval<Value>,
 }
 
 /// A row of the operator table: one operator of TLA+ or of a standard module.
@@ -91,98 +84,14 @@ impl fmt::Debug for Operator {
 use Fixity::{Call, Infix, Postfix, Prefix};
 use Runtime::{Form, None as NoRust};
 
-/// Expands to one argument of the interpreter's call to a runtime function. It takes the next dynamic `Value` from the
-/// cursor `$args`, and converts it to the named parameter type, such as `Int` or `Set`.
-#[cfg(feature = "interpret")]
-macro_rules! argument {
-    (Bool, $args:ident) => {
-        $args.next::<bool>()?
-    };
-    (Int, $args:ident) => {
-        $args.next::<i64>()?
-    };
-    (Value, $args:ident) => {
-        &$args.next::<Value>()?
-    };
-    (Set, $args:ident) => {
-        &$args.next::<Set<Value>>()?
-    };
-    (Sets, $args:ident) => {
-        &$args.next::<Set<Set<Value>>>()?
-    };
-    (Seq, $args:ident) => {
-        &$args.next::<Seq<Value>>()?
-    };
-    (Function, $args:ident) => {
-        &$args.next::<mpcal_values::Function<Value, Value>>()?
-    };
-    (Bag, $args:ident) => {
-        &$args.next::<Bag>()?
-    };
-    (Bags, $args:ident) => {
-        &$args.next::<Set<Bag>>()?
-    };
+/// Returns the runtime function with this name, which cannot fail.
+const fn total(name: &'static str) -> Runtime {
+    Runtime::Function(Function { name, fails: false })
 }
 
-#[cfg(feature = "interpret")]
-type Bag = mpcal_values::Function<Value, i64>;
-
-/// An iterator over the dynamically typed arguments that the interpreter passes to a built-in operator. It converts
-/// each argument to the Rust type that the operator's implementation expects.
-#[cfg(feature = "interpret")]
-struct ArgumentCursor<'v>(std::slice::Iter<'v, Value>);
-
-#[cfg(feature = "interpret")]
-impl ArgumentCursor<'_> {
-    fn next<T: Data>(&mut self) -> Eval<T> {
-        let missing = || mpcal_values::EvalError("a built-in operator has too few arguments".to_owned());
-        T::from_value(self.0.next().ok_or_else(missing)?)
-    }
-}
-
-#[cfg(feature = "interpret")]
-macro_rules! function {
-    ($name:ident, $fails:literal, $dynamic:expr) => {
-        Runtime::Function(Function {
-            name: stringify!($name),
-            fails: $fails,
-            dynamic: |args| {
-                let evaluate: fn(&mut ArgumentCursor<'_>) -> Eval<Value> = $dynamic;
-                evaluate(&mut ArgumentCursor(args.iter()))
-            },
-        })
-    };
-}
-
-#[cfg(not(feature = "interpret"))]
-macro_rules! function {
-    ($name:ident, $fails:literal, $dynamic:expr) => {
-        Runtime::Function(Function { name: stringify!($name), fails: $fails })
-    };
-}
-
-/// Declares the runtime function that implements an operator that cannot fail. The function is given with its parameter
-/// types: `total!(union(Set, Set))`.
-///
-/// Usually, generated code and the interpreter call the same function. With `total!(len, value_len(Value))`, generated
-/// code calls `len` and the interpreter calls `value_len`.
-macro_rules! total {
-    ($name:ident()) => { function!($name, false, |_: &mut ArgumentCursor<'_>| Ok(rt::$name().to_value())) };
-    ($name:ident($($t:ident),+)) => {
-        function!($name, false, |args: &mut ArgumentCursor<'_>| Ok(rt::$name($(argument!($t, args)),+).to_value()))
-    };
-    ($name:ident, $dynamic:ident($($t:ident),*)) => {
-        function!($name, false, |args: &mut ArgumentCursor<'_>| Ok(rt::$dynamic($(argument!($t, args)),*)?.to_value()))
-    };
-}
-
-/// Declares the runtime function that implements an operator whose evaluation can fail. The function is given with its
-/// parameter types, as in `total!`, the macro for operators that cannot fail.
-macro_rules! partial {
-    ($name:ident($($t:ident),*)) => { partial!($name, $name($($t),*)) };
-    ($name:ident, $dynamic:ident($($t:ident),*)) => {
-        function!($name, true, |args: &mut ArgumentCursor<'_>| Ok(rt::$dynamic($(argument!($t, args)),*)?.to_value()))
-    };
+/// Returns the runtime function with this name, which can fail.
+const fn partial(name: &'static str) -> Runtime {
+    Runtime::Function(Function { name, fails: true })
 }
 
 const fn op(
@@ -227,16 +136,8 @@ pub(crate) static OPERATORS: &[Operator] = &[
     // Sets.
     op(Op::In, "\\in", &["∈"], "", Infix(5, 5, false), "(a, Set(a)) => Bool", Form),
     op(Op::NotIn, "\\notin", &["∉"], "", Infix(5, 5, false), "(a, Set(a)) => Bool", Form),
-    op(
-        Op::SubsetEq,
-        "\\subseteq",
-        &["⊆"],
-        "",
-        Infix(5, 5, false),
-        "(Set(a), Set(a)) => Bool",
-        total!(subset_eq(Set, Set)),
-    ),
-    op(Op::Difference, "\\", &[], "", Infix(8, 8, false), "(Set(a), Set(a)) => Set(a)", total!(difference(Set, Set))),
+    op(Op::SubsetEq, "\\subseteq", &["⊆"], "", Infix(5, 5, false), "(Set(a), Set(a)) => Bool", total("subset_eq")),
+    op(Op::Difference, "\\", &[], "", Infix(8, 8, false), "(Set(a), Set(a)) => Set(a)", total("difference")),
     op(
         Op::Intersection,
         "\\cap",
@@ -244,19 +145,11 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "",
         Infix(8, 8, true),
         "(Set(a), Set(a)) => Set(a)",
-        total!(intersection(Set, Set)),
+        total("intersection"),
     ),
-    op(
-        Op::Union,
-        "\\cup",
-        &["\\union", "∪"],
-        "",
-        Infix(8, 8, true),
-        "(Set(a), Set(a)) => Set(a)",
-        total!(union(Set, Set)),
-    ),
-    op(Op::PowerSet, "SUBSET", &[], "", Prefix(10, 13), "(Set(a)) => Set(Set(a))", partial!(power_set(Set))),
-    op(Op::BigUnion, "UNION", &[], "", Prefix(10, 13), "(Set(Set(a))) => Set(a)", total!(big_union(Sets))),
+    op(Op::Union, "\\cup", &["\\union", "∪"], "", Infix(8, 8, true), "(Set(a), Set(a)) => Set(a)", total("union")),
+    op(Op::PowerSet, "SUBSET", &[], "", Prefix(10, 13), "(Set(a)) => Set(Set(a))", partial("power_set")),
+    op(Op::BigUnion, "UNION", &[], "", Prefix(10, 13), "(Set(Set(a))) => Set(a)", total("big_union")),
     op(Op::Domain, "DOMAIN", &[], "", Prefix(10, 13), "", Form),
     op(Op::Product, "\\X", &["\\times", "×"], "", Infix(10, 13, true), "", Form),
     // Naturals and Integers.
@@ -264,34 +157,26 @@ pub(crate) static OPERATORS: &[Operator] = &[
     op(Op::Greater, ">", &[], "Naturals", Infix(5, 5, false), "(Int, Int) => Bool", Form),
     op(Op::LessEqual, "<=", &["=<", "\\leq", "≤"], "Naturals", Infix(5, 5, false), "(Int, Int) => Bool", Form),
     op(Op::GreaterEqual, ">=", &["\\geq", "≥"], "Naturals", Infix(5, 5, false), "(Int, Int) => Bool", Form),
-    op(Op::Range, "..", &["‥"], "Naturals", Infix(9, 9, false), "(Int, Int) => Set(Int)", partial!(range(Int, Int))),
-    op(Op::Plus, "+", &[], "Naturals", Infix(10, 10, true), "(Int, Int) => Int", partial!(add(Int, Int))),
-    op(Op::Minus, "-", &[], "Naturals", Infix(11, 11, true), "(Int, Int) => Int", partial!(subtract(Int, Int))),
-    op(Op::Negate, "-", &[], "Integers", Prefix(12, 12), "(Int) => Int", partial!(negate(Int))),
-    op(Op::Times, "*", &[], "Naturals", Infix(13, 13, true), "(Int, Int) => Int", partial!(multiply(Int, Int))),
-    op(Op::Div, "\\div", &["÷"], "Naturals", Infix(13, 13, false), "(Int, Int) => Int", partial!(divide(Int, Int))),
-    op(Op::Mod, "%", &[], "Naturals", Infix(10, 11, false), "(Int, Int) => Int", partial!(modulo(Int, Int))),
-    op(Op::Power, "^", &[], "Naturals", Infix(14, 14, false), "(Int, Int) => Int", partial!(power(Int, Int))),
+    op(Op::Range, "..", &["‥"], "Naturals", Infix(9, 9, false), "(Int, Int) => Set(Int)", partial("range")),
+    op(Op::Plus, "+", &[], "Naturals", Infix(10, 10, true), "(Int, Int) => Int", partial("add")),
+    op(Op::Minus, "-", &[], "Naturals", Infix(11, 11, true), "(Int, Int) => Int", partial("subtract")),
+    op(Op::Negate, "-", &[], "Integers", Prefix(12, 12), "(Int) => Int", partial("negate")),
+    op(Op::Times, "*", &[], "Naturals", Infix(13, 13, true), "(Int, Int) => Int", partial("multiply")),
+    op(Op::Div, "\\div", &["÷"], "Naturals", Infix(13, 13, false), "(Int, Int) => Int", partial("divide")),
+    op(Op::Mod, "%", &[], "Naturals", Infix(10, 11, false), "(Int, Int) => Int", partial("modulo")),
+    op(Op::Power, "^", &[], "Naturals", Infix(14, 14, false), "(Int, Int) => Int", partial("power")),
     op(Op::Nat, "Nat", &["ℕ"], "Naturals", Call(0), "Set(Int)", Form),
     op(Op::Int, "Int", &["ℤ"], "Integers", Call(0), "Set(Int)", Form),
-    op(Op::Boolean, "BOOLEAN", &[], "", Call(0), "Set(Bool)", total!(booleans())),
+    op(Op::Boolean, "BOOLEAN", &[], "", Call(0), "Set(Bool)", total("booleans")),
     op(Op::String, "STRING", &[], "", Call(0), "Set(Str)", Form),
     op(Op::True, "TRUE", &[], "", Call(0), "Bool", Form),
     op(Op::False, "FALSE", &[], "", Call(0), "Bool", Form),
     // Sequences.
     op(Op::Seq, "Seq", &[], "Sequences", Call(1), "(Set(a)) => Set(Seq(a))", Form),
-    also_on_strings(op(Op::Len, "Len", &[], "Sequences", Call(1), "(Seq(a)) => Int", total!(len, value_len(Value)))),
-    op(Op::Head, "Head", &[], "Sequences", Call(1), "(Seq(a)) => a", partial!(head(Seq))),
-    also_on_strings(op(
-        Op::Tail,
-        "Tail",
-        &[],
-        "Sequences",
-        Call(1),
-        "(Seq(a)) => Seq(a)",
-        partial!(tail, value_tail(Value)),
-    )),
-    op(Op::Append, "Append", &[], "Sequences", Call(2), "(Seq(a), a) => Seq(a)", total!(append(Seq, Value))),
+    also_on_strings(op(Op::Len, "Len", &[], "Sequences", Call(1), "(Seq(a)) => Int", total("len"))),
+    op(Op::Head, "Head", &[], "Sequences", Call(1), "(Seq(a)) => a", partial("head")),
+    also_on_strings(op(Op::Tail, "Tail", &[], "Sequences", Call(1), "(Seq(a)) => Seq(a)", partial("tail"))),
+    op(Op::Append, "Append", &[], "Sequences", Call(2), "(Seq(a), a) => Seq(a)", total("append")),
     also_on_strings(op(
         Op::SubSeq,
         "SubSeq",
@@ -299,7 +184,7 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "Sequences",
         Call(3),
         "(Seq(a), Int, Int) => Seq(a)",
-        partial!(sub_seq, value_sub_seq(Value, Int, Int)),
+        partial("sub_seq"),
     )),
     op(Op::SelectSeq, "SelectSeq", &[], "Sequences", Call(2), "(Seq(a), (a) => Bool) => Seq(a)", Form),
     also_on_strings(op(
@@ -309,20 +194,20 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "Sequences",
         Infix(13, 13, true),
         "(Seq(a), Seq(a)) => Seq(a)",
-        total!(concat, value_concat(Value, Value)),
+        total("concat"),
     )),
     // FiniteSets.
-    op(Op::Cardinality, "Cardinality", &[], "FiniteSets", Call(1), "(Set(a)) => Int", total!(cardinality(Set))),
-    op(Op::IsFiniteSet, "IsFiniteSet", &[], "FiniteSets", Call(1), "(Set(a)) => Bool", total!(is_finite_set(Set))),
+    op(Op::Cardinality, "Cardinality", &[], "FiniteSets", Call(1), "(Set(a)) => Int", total("cardinality")),
+    op(Op::IsFiniteSet, "IsFiniteSet", &[], "FiniteSets", Call(1), "(Set(a)) => Bool", total("is_finite_set")),
     // TLC.
-    op(Op::Single, ":>", &[], "TLC", Infix(7, 7, false), "(a, b) => a -> b", total!(single(Value, Value))),
-    op(Op::Merge, "@@", &[], "TLC", Infix(6, 6, true), "(a -> b, a -> b) => a -> b", total!(merge(Function, Function))),
-    op(Op::Assert, "Assert", &[], "TLC", Call(2), "(Bool, a) => Bool", partial!(assert_that(Bool, Value))),
-    op(Op::Print, "Print", &[], "TLC", Call(2), "(a, b) => b", total!(print_and(Value, Value))),
-    op(Op::PrintT, "PrintT", &[], "TLC", Call(1), "(a) => Bool", total!(print_true(Value))),
-    op(Op::ToString, "ToString", &[], "TLC", Call(1), "(a) => Str", total!(to_tla_string(Value))),
-    op(Op::TLCEval, "TLCEval", &[], "TLC", Call(1), "(a) => a", total!(tlc_eval(Value))),
-    op(Op::Permutations, "Permutations", &[], "TLC", Call(1), "(Set(a)) => Set(a -> a)", partial!(permutations(Set))),
+    op(Op::Single, ":>", &[], "TLC", Infix(7, 7, false), "(a, b) => a -> b", total("single")),
+    op(Op::Merge, "@@", &[], "TLC", Infix(6, 6, true), "(a -> b, a -> b) => a -> b", total("merge")),
+    op(Op::Assert, "Assert", &[], "TLC", Call(2), "(Bool, a) => Bool", partial("assert_that")),
+    op(Op::Print, "Print", &[], "TLC", Call(2), "(a, b) => b", total("print_and")),
+    op(Op::PrintT, "PrintT", &[], "TLC", Call(1), "(a) => Bool", total("print_true")),
+    op(Op::ToString, "ToString", &[], "TLC", Call(1), "(a) => Str", total("to_tla_string")),
+    op(Op::TLCEval, "TLCEval", &[], "TLC", Call(1), "(a) => a", total("tlc_eval")),
+    op(Op::Permutations, "Permutations", &[], "TLC", Call(1), "(Set(a)) => Set(a -> a)", partial("permutations")),
     op(Op::SortSeq, "SortSeq", &[], "TLC", Call(2), "(Seq(a), (a, a) => Bool) => Seq(a)", Form),
     op(
         Op::RandomElement,
@@ -353,7 +238,7 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "Bags",
         Infix(10, 10, true),
         "(a -> Int, a -> Int) => a -> Int",
-        partial!(bag_plus(Bag, Bag)),
+        partial("bag_plus"),
     ),
     op(
         Op::BagMinus,
@@ -362,18 +247,18 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "Bags",
         Infix(11, 11, true),
         "(a -> Int, a -> Int) => a -> Int",
-        total!(bag_minus(Bag, Bag)),
+        total("bag_minus"),
     ),
-    op(Op::IsABag, "IsABag", &[], "Bags", Call(1), "(a -> Int) => Bool", total!(is_a_bag(Bag))),
-    op(Op::BagToSet, "BagToSet", &[], "Bags", Call(1), "(a -> Int) => Set(a)", total!(bag_to_set(Bag))),
-    op(Op::SetToBag, "SetToBag", &[], "Bags", Call(1), "(Set(a)) => a -> Int", total!(set_to_bag(Set))),
-    op(Op::BagIn, "BagIn", &[], "Bags", Call(2), "(a, a -> Int) => Bool", total!(bag_in(Value, Bag))),
+    op(Op::IsABag, "IsABag", &[], "Bags", Call(1), "(a -> Int) => Bool", total("is_a_bag")),
+    op(Op::BagToSet, "BagToSet", &[], "Bags", Call(1), "(a -> Int) => Set(a)", total("bag_to_set")),
+    op(Op::SetToBag, "SetToBag", &[], "Bags", Call(1), "(Set(a)) => a -> Int", total("set_to_bag")),
+    op(Op::BagIn, "BagIn", &[], "Bags", Call(2), "(a, a -> Int) => Bool", total("bag_in")),
     op(Op::EmptyBag, "EmptyBag", &[], "Bags", Call(0), "a -> Int", Form),
-    op(Op::BagUnion, "BagUnion", &[], "Bags", Call(1), "(Set(a -> Int)) => a -> Int", partial!(bag_union(Bags))),
-    op(Op::SubBag, "SubBag", &[], "Bags", Call(1), "(a -> Int) => Set(a -> Int)", partial!(sub_bag(Bag))),
+    op(Op::BagUnion, "BagUnion", &[], "Bags", Call(1), "(Set(a -> Int)) => a -> Int", partial("bag_union")),
+    op(Op::SubBag, "SubBag", &[], "Bags", Call(1), "(a -> Int) => Set(a -> Int)", partial("sub_bag")),
     op(Op::BagOfAll, "BagOfAll", &[], "Bags", Call(2), "((a) => b, a -> Int) => b -> Int", Form),
-    op(Op::BagCardinality, "BagCardinality", &[], "Bags", Call(1), "(a -> Int) => Int", partial!(bag_cardinality(Bag))),
-    op(Op::CopiesIn, "CopiesIn", &[], "Bags", Call(2), "(a, a -> Int) => Int", total!(copies_in(Value, Bag))),
+    op(Op::BagCardinality, "BagCardinality", &[], "Bags", Call(1), "(a -> Int) => Int", partial("bag_cardinality")),
+    op(Op::CopiesIn, "CopiesIn", &[], "Bags", Call(2), "(a, a -> Int) => Int", total("copies_in")),
     op(
         Op::BagSubsetEq,
         "\\sqsubseteq",
@@ -381,7 +266,7 @@ pub(crate) static OPERATORS: &[Operator] = &[
         "Bags",
         Infix(5, 5, false),
         "(a -> Int, a -> Int) => Bool",
-        total!(bag_subset_eq(Bag, Bag)),
+        total("bag_subset_eq"),
     ),
     // Action and temporal operators.
     op(Op::Enabled, "ENABLED", &[], "", Prefix(4, 15), "", ACTION),

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use mpcal_values::Value;
 
-use super::expression::EvalContext;
+use super::context::EvalContext;
 use super::program::{Process, Program};
 use crate::base::source::Span;
 use crate::ir::normal::{Block, End, Step};
@@ -86,7 +86,7 @@ impl Program {
     #[must_use]
     pub fn branches_taken(&self, globals: &[Value], process: &Process) -> Vec<Branch> {
         let Some(section) = self.section(process) else { return Vec::new() };
-        let (mut run, mut taken) = (EvalContext::of_section(self, globals.to_vec(), process.clone()), Vec::new());
+        let (mut run, mut taken) = (EvalContext::new(self, globals.to_vec(), process.clone()), Vec::new());
         run.each_path(globals, process, |run| {
             run.branches = Some(Vec::new());
             if run.block(&section.block).is_ok() {

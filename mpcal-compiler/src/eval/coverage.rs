@@ -5,9 +5,8 @@
 
 use std::collections::HashMap;
 
-use super::expression::Fault;
+use super::fault::Fault;
 use super::program::Program;
-use super::section::EvaluationCounts;
 use crate::ir::normal::{MappingBody, Normal, Step};
 use crate::ir::resolved::{Expr, ExprId, Model};
 use crate::middle::infer::Types;
@@ -48,15 +47,17 @@ pub(super) fn coverage(
     steps: usize,
     describe: &dyn Fn(&Expr) -> String,
 ) -> Result<Coverage, Fault> {
-    let (model, normal, counts) = (&program.model, &program.normal, EvaluationCounts::default());
+    let (model, normal) = (&program.model, &program.normal);
     let mut report = Coverage::default();
     // The seed is fixed, so that every measurement takes the same walk.
     let mut rng = fastrand::Rng::with_seed(0);
     let mut initial = program.initial()?;
     let Some(start) = initial.pop() else { return Ok(report) };
+    let take_counts = || program.code().expressions.session().take_counts();
+    take_counts();
     let mut state = start.clone();
     for _ in 0..steps {
-        let mut next = program.successors(&state, Some(&counts))?;
+        let mut next = program.successors(&state)?;
         report.steps += 1;
         if next.is_empty() {
             state = start.clone();
@@ -67,7 +68,7 @@ pub(super) fn coverage(
     let mut dynamic = Vec::new();
     let all = expressions(model, normal);
     let copies = copies(normal, types);
-    for (id, count) in counts.into_inner() {
+    for (id, count) in (0..).map(ExprId).zip(take_counts()).filter(|(_, count)| *count > 0) {
         let typed = match copies.get(&id) {
             Some(copies) => copies.iter().all(|c| !types.of(*c).has_value(&types.records)),
             None => !types.of(id).has_value(&types.records),

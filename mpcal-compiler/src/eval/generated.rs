@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use mpcal_values::operators::value_index;
 use mpcal_values::Value;
 
-use super::expression::index;
 use super::predicate::Part;
 use super::program::{CallFrame, Pc, Process, Program, VariableLocation};
 use crate::ir::normal::End;
@@ -116,10 +116,10 @@ impl Program {
     /// reports each frame as a TLA+ record with the procedure's name, return label and variables. Returns `None` if
     /// `record` is malformed.
     fn frame(&self, record: &Value) -> Option<CallFrame> {
-        let field = |name: &'static str| index(record, &Value::Str(name.into())).ok();
+        let field = |name: &'static str| record.field(name).ok().cloned();
         let (name, Value::Str(return_to)) = (field("procedure")?, field("pc")?) else { return None };
         let (procedure, definition) = (0..).zip(&self.model.procedures).find(|(_, p)| p.name.value() == name)?;
-        let value = |id: &VariableId| Some((*id, index(record, &self.model.variable(*id).name.value()).ok()?));
+        let value = |id: &VariableId| Some((*id, value_index(record, &self.model.variable(*id).name.value()).ok()?));
         let locals = definition.parameters.iter().chain(&definition.locals).filter_map(value).collect();
         Some(CallFrame { procedure, locals, refs: BTreeMap::new(), return_to: pc(return_to.as_str()) })
     }

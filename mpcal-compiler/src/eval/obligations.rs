@@ -1,22 +1,23 @@
 //! Decomposition of a configuration's properties into obligations for the checker.
 //!
-//! The input is the resolved clauses of each property. Quantifiers over temporal formulas are expanded for the values
-//! of the constants, and operators that contain temporal formulas are inlined. The output is a list of [`Obligation`]s
-//! whose [`Predicate`]s contain no temporal operators.
+//! The input is the resolved clauses of each property. The evaluator expands their quantifiers and operators. The output
+//! is a list of [`Obligation`]s whose [`Predicate`]s contain no temporal operators.
 
-use std::cell::Cell;
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use mpcal_eval::embedded::Builder;
+use mpcal_eval::spec::{Builtin, LocalId, Term, TermKind};
 use mpcal_values::Value;
 
-use super::environment::BoundValue;
-use super::expression::{Eval, EvalContext, Fault};
-use super::predicate::StateView;
-use super::program::{operators_that, Process, Program};
-use crate::base::operators::Op;
+use super::fault::{Eval, Fault};
+use super::lower::{term, Lowering};
+use super::predicate::Predicate;
+use super::program::{Process, Program};
+use super::property_code::Variables;
+use crate::base::source::Span;
+use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Binding, BoundId, Clause, ClauseBinding, Expr, ExprKind, Formula, Role};
+use crate::ir::resolved::{Clause, ClauseBinding, Formula, Role};
 use crate::syntax::ast::Quantifier;
 
 /// One formula that a TLC configuration asks the checker to evaluate. Each operator that the configuration lists, such
@@ -58,280 +59,120 @@ pub enum Temporal {
     Always(Box<Self>),
 }
 
-/// A non-temporal part of a property, which the checker evaluates on one state or one step. It consists of an
-/// expression and the values of the bound names that the expression mentions.
-///
-/// For `VIEW`, `ALIAS` and `SYMMETRY`, the expression is a state function instead; see [`Program::value`].
-#[derive(Clone, Debug)]
-pub struct Predicate {
-    pub(super) expr: Arc<Expr>,
-    pub(super) scope: Scope,
+/// A compiled clause, with its predicates as indices.
+enum CompiledClause {
+    /// An invariant, a constraint or a state function.
+    State(usize),
+    /// The actions and subscripts of formulas `[][A]_v`.
+    Steps(Vec<(usize, Option<usize>)>),
+    Temporal(mpcal_eval::Temporal),
 }
-
-/// The names that enclosing quantifiers, operator calls and `LET`s have bound around a part of a property, with their
-/// values. The outermost name comes first.
-pub(super) type Scope = Vec<(BoundId, ScopeValue)>;
-
-/// The meaning of a name that is bound around a part of a property, for example by a quantifier or `LET`. It is one
-/// entry of a [`Scope`].
-#[derive(Clone, Debug)]
-pub(super) enum ScopeValue {
-    /// A value that does not depend on the state.
-    Constant(Value),
-    /// A definition that cannot be evaluated in advance, because it takes parameters or depends on the state. Its
-    /// `body` can see only the first `outer_count` names of the scope.
-    Defined { parameters: Vec<BoundId>, body: Arc<Expr>, outer_count: usize },
-}
-
-/// The maximum number of subformulas in a temporal formula after its operators and quantifiers are expanded. Without a
-/// limit, a recursive operator could expand forever.
-const MAX_PARTS: usize = 10_000;
-/// The maximum nesting depth while the operators and quantifiers of a temporal formula are expanded.
-const MAX_DEPTH: usize = 300;
 
 impl Program {
     /// Returns the properties of the TLC configuration, decomposed into obligations.
     ///
-    /// `processes` can come from any state. It supplies only the process identifiers, `ProcSet`.
+    /// `processes` can come from any state. The predicates apply to the states that list the same processes.
     ///
     /// # Errors
     /// Fails if a temporal formula quantifies over a set that is not constant or cannot be evaluated, if it is too
     /// large, or if it appears where a value is expected.
     pub fn properties(&self, processes: &[Process]) -> Result<Vec<ConfiguredProperty>, Fault> {
-        let cx = Unfolder {
-            program: self,
-            identifiers: Value::Set(processes.iter().map(|process| process.id.clone()).collect()),
-            is_temporal: operators_that(&self.model, contains_temporal),
-            part_count: Cell::new(0),
-        };
-        let mut properties = Vec::new();
-        for question in self.model.questions.iter().flat_map(|questions| &questions.all) {
-            for clause in &question.clauses {
-                for scope in cx.scopes(clause)? {
-                    let claims = cx.obligations(question.role, &clause.formula, &scope)?;
-                    properties.extend(claims.into_iter().map(|claim| ConfiguredProperty {
-                        name: question.name,
-                        role: question.role,
-                        claim,
-                    }));
+        with_stack(|| self.compile_properties(&processes.iter().collect::<Vec<_>>()))
+    }
+
+    fn compile_properties(&self, processes: &[&Process]) -> Eval<Vec<ConfiguredProperty>> {
+        let all = self.configured_properties().iter();
+        let clauses: Vec<_> = all.flat_map(|own| own.clauses.iter().map(move |clause| (own, clause))).collect();
+        let expressions: Vec<_> = clauses.iter().flat_map(|(_, clause)| clause.exprs()).collect();
+        let variables = Variables::new(self, processes, &expressions);
+        let mut lowering = variables.lowering(false);
+        let terms: Vec<_> = clauses.iter().map(|(own, clause)| lower(&mut lowering, own.role, clause)).collect();
+        let spec = variables.declare(lowering.finish());
+
+        let (mut builder, mut compiled) = (variables.builder(&spec), Vec::new());
+        let truth = term(TermKind::Literal(Value::Bool(true)), Span::default());
+        let truth = builder.expression(&truth);
+        for ((own, clause), term) in clauses.iter().zip(&terms) {
+            let mentioned: Arc<[_]> = variables.mentioned_by(&spec, std::slice::from_ref(term)).into();
+            compiled.push((compile(&mut builder, own.role, clause, term).map_err(Fault::of_evaluator)?, mentioned));
+        }
+        let (code, mut properties) = (variables.finish(builder), Vec::new());
+        for ((own, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
+            let span = clause.formula.head().span;
+            let predicate = |index| Predicate { code: code.clone(), index, variables: variables.clone(), span };
+            let mut claims = match compiled {
+                CompiledClause::State(index) => vec![Obligation::Always(predicate(index))],
+                CompiledClause::Steps(all) => {
+                    all.into_iter().map(|(a, v)| Obligation::Steps(predicate(a), v.map(predicate))).collect()
                 }
-            }
+                CompiledClause::Temporal(formula) => Temporal::of(&formula, &predicate).into_obligations(),
+            };
+            // A formula that simplifies to `TRUE` becomes `[]TRUE`, so that the property is still reported as checked.
+            claims.extend(claims.is_empty().then(|| Obligation::Always(predicate(truth))));
+            properties.extend(claims.into_iter().map(|claim| ConfiguredProperty {
+                name: own.name,
+                role: own.role,
+                claim,
+            }));
         }
         Ok(properties)
     }
 }
 
-/// Returns `true` if `e` contains a temporal operator, or calls an operator whose entry in `is_temporal` is `true`.
-fn contains_temporal(e: &Expr, is_temporal: &[bool]) -> bool {
-    e.any(&mut |e| e.kind.is_temporal() || matches!(e.kind, ExprKind::Call(id, _) if is_temporal[id.index()]))
+/// Translates a clause. Only a clause of a `PROPERTY` becomes a temporal formula.
+fn lower(lowering: &mut Lowering<'_>, role: Role, clause: &Clause) -> Term {
+    let (head, span) = (lowering.expr(clause.formula.head()), clause.formula.head().span);
+    let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
+    let formula = match &clause.formula {
+        _ if role != Role::Property => head,
+        Formula::Initially(_) => head,
+        Formula::Always(_) => apply(Builtin::Always, vec![head]),
+        Formula::Steps(_, subscript) => {
+            let subscript = subscript.as_ref().map_or_else(|| apply(Builtin::Tuple, Vec::new()), |v| lowering.expr(v));
+            apply(Builtin::Always, vec![apply(Builtin::ActionOrStutter, vec![head, subscript])])
+        }
+    };
+    clause.given.iter().rfold(formula, |body, given| match given {
+        ClauseBinding::Each(binding) => {
+            lowering.quantified(Quantifier::ForAll, std::slice::from_ref(binding), body, span)
+        }
+        ClauseBinding::Is(name, e) => {
+            let definition = lowering.definition(Symbol::default(), &[], e);
+            term(TermKind::Let(vec![(LocalId(name.0), definition)], Box::new(body)), span)
+        }
+    })
 }
 
-/// A converter from the expressions of a property to [`Temporal`] formulas. It inlines operators, and expands
-/// quantifiers over their constant sets.
-struct Unfolder<'p> {
-    program: &'p Program,
-    /// The value of `ProcSet`, the set of all process identifiers. It is treated as a constant, so that a temporal
-    /// property can quantify over it.
-    identifiers: Value,
-    /// For each operator of the module, `true` if its body contains a temporal operator.
-    is_temporal: Vec<bool>,
-    /// The number of subformulas produced so far while the current property is expanded. The limit is [`MAX_PARTS`].
-    part_count: Cell<usize>,
-}
-
-impl Unfolder<'_> {
-    /// Enumerates the values of the names that are bound around `clause`, a conjunct of a property. Returns one scope
-    /// for each combination of values. For example, `\A i \in {1, 2} : []P(i)` gives a scope with `i = 1` and one with
-    /// `i = 2`.
-    fn scopes(&self, clause: &Clause) -> Eval<Vec<Scope>> {
-        clause.given.iter().try_fold(vec![Scope::new()], |all, given| {
-            let extended = all.iter().map(|scope| match given {
-                ClauseBinding::Is(name, e) => {
-                    Ok(vec![self.bind_arguments(&[*name], std::slice::from_ref(e), scope)?])
-                }
-                ClauseBinding::Each(binding) => self.quantified_scopes(std::slice::from_ref(binding), scope),
-            });
-            Ok(extended.collect::<Eval<Vec<_>>>()?.concat())
-        })
-    }
-
-    /// Converts `formula`, a conjunct of a property, to the obligations that the checker must verify. `scope` gives the
-    /// values of its bound names. Nested temporal operators are expanded only if `role` is `PROPERTY`.
-    fn obligations(&self, role: Role, formula: &Formula, scope: &Scope) -> Eval<Vec<Obligation>> {
-        let is_temporal = |e| role == Role::Property && self.is_temporal(e, scope);
-        // A formula that simplifies to `TRUE` becomes `[]TRUE`, so that the property is still reported as checked.
-        let claims = |formula: Temporal, e: &Expr| match formula.into_obligations() {
-            none if none.is_empty() => {
-                vec![Obligation::Always(Predicate::new(&Expr { kind: ExprKind::Bool(true), ..*e }, scope))]
-            }
-            claims => claims,
-        };
-        self.part_count.set(0);
-        Ok(match formula {
-            Formula::Initially(e) if is_temporal(e) => claims(self.unfold(e, scope, 0)?, e),
-            Formula::Always(e) if is_temporal(e) => claims(self.unfold(e, scope, 0)?.always(), e),
-            Formula::Initially(e) => vec![Obligation::Initially(Predicate::new(e, scope))],
-            Formula::Always(e) => vec![Obligation::Always(Predicate::new(e, scope))],
-            Formula::Steps(a, v) => {
-                vec![Obligation::Steps(Predicate::new(a, scope), v.as_ref().map(|v| Predicate::new(v, scope)))]
-            }
-        })
-    }
-
-    /// Returns `true` if `e` contains a temporal operator such as `[]` or `<>`. The definitions that `e` uses are
-    /// searched too, including the local definitions in `scope`.
-    fn is_temporal(&self, e: &Expr, scope: &Scope) -> bool {
-        let is_temporal_with = |e: &Expr, names: &[BoundId]| {
-            contains_temporal(e, &self.is_temporal)
-                || e.any(&mut |e| matches!(&e.kind, ExprKind::Bound(name) | ExprKind::CallBound(name, _) if names.contains(name)))
-        };
-        let mut names = Vec::new();
-        for (name, meaning) in scope {
-            if matches!(meaning, ScopeValue::Defined { body, .. } if is_temporal_with(body, &names)) {
-                names.push(*name);
-            }
-        }
-        is_temporal_with(e, &names)
-    }
-
-    /// Converts an expression to a [`Temporal`] formula. Subformulas that depend only on constants are evaluated.
-    fn unfold(&self, e: &Expr, scope: &Scope, depth: usize) -> Eval<Temporal> {
-        if depth > MAX_DEPTH || self.part_count.replace(self.part_count.get() + 1) > MAX_PARTS {
-            return Err(Fault::at("this temporal formula is too large", e.span));
-        }
-        if !self.is_temporal(e, scope) {
-            return Ok(match self.constant_context(scope).eval(e) {
-                Ok(Value::Bool(holds)) => Temporal::All(Vec::new()).with_polarity(holds),
-                _ => Temporal::Holds(Predicate::new(e, scope)),
-            });
-        }
-        let inside = |e, scope: &Scope| self.unfold(e, scope, depth + 1);
-        let part = |e| inside(e, scope);
-        let implies = |a, holds: bool, b| {
-            Temporal::junction(
-                false,
-                [(a, !holds), (b, true)].into_iter().map(|(e, is)| Ok(part(e)?.with_polarity(is))),
-            )
-        };
-        let misplaced =
-            || Fault::at("a temporal formula is not supported here; check it with `mpcal-build tlc`", e.span);
-        let named = |name: &BoundId, arguments: &[Expr]| match scope.iter().rfind(|(known, _)| known == name) {
-            Some((_, ScopeValue::Defined { body, outer_count, .. })) if arguments.is_empty() => {
-                self.unfold(body, &scope[..*outer_count].to_vec(), depth + 1)
-            }
-            Some((_, ScopeValue::Defined { parameters, body, .. })) => {
-                self.unfold(body, &self.bind_arguments(parameters, arguments, scope)?, depth + 1)
-            }
-            Some((_, ScopeValue::Constant(_))) | None => Err(misplaced()),
-        };
-        match &e.kind {
-            ExprKind::And(items) => Temporal::junction(true, items.iter().map(part)),
-            ExprKind::Or(items) => Temporal::junction(false, items.iter().map(part)),
-            ExprKind::If(c, a, b) => Temporal::junction(true, [implies(&**c, true, &**a), implies(c, false, b)]),
-            ExprKind::Quantified(quantifier, bindings, body) => {
-                let scopes = self.quantified_scopes(bindings, scope)?;
-                Temporal::junction(*quantifier == Quantifier::ForAll, scopes.iter().map(|scope| inside(body, scope)))
-            }
-            ExprKind::Builtin(op, arguments) => match (op.id, &arguments[..]) {
-                (Op::Not, [a]) => Ok(part(a)?.with_polarity(false)),
-                (Op::Implies, [a, b]) => implies(a, true, b),
-                (Op::Equivalent, [a, b]) => Temporal::junction(true, [implies(a, true, b), implies(b, true, a)]),
-                (Op::Always, [a]) => Ok(part(a)?.always()),
-                (Op::Eventually, [a]) => Ok(part(a)?.eventually()),
-                (Op::LeadsTo, [a, b]) => Ok(Temporal::junction(
-                    false,
-                    [Ok(part(a)?.with_polarity(false)), part(b).map(Temporal::eventually)],
-                )?
-                .always()),
-                _ => Err(misplaced()),
-            },
-            ExprKind::Call(id, arguments) => {
-                let definition = &self.program.model.operators[id.index()];
-                inside(&definition.body, &self.bind_arguments(&definition.parameters, arguments, scope)?)
-            }
-            ExprKind::Let(definitions, body) => {
-                let mut scope = scope.clone();
-                for d in definitions {
-                    match &d.parameters[..] {
-                        [] => scope = self.bind_arguments(&[d.bound], std::slice::from_ref(&d.body), &scope)?,
-                        parameters => define(d.bound, parameters, &d.body, scope.len(), &mut scope)?,
-                    }
-                }
-                inside(body, &scope)
-            }
-            ExprKind::Bound(name) => named(name, &[]),
-            ExprKind::CallBound(name, arguments) => named(name, arguments),
-            _ => Err(misplaced()),
-        }
-    }
-
-    /// Returns the scope in which to expand the body of a called operator: `scope` plus the operator's `parameters`. An
-    /// argument that is constant is evaluated now. Any other argument is stored as an expression, to be evaluated where
-    /// it is used.
-    fn bind_arguments(&self, parameters: &[BoundId], arguments: &[Expr], scope: &Scope) -> Eval<Scope> {
-        let mut inner = scope.clone();
-        for (name, e) in parameters.iter().zip(arguments) {
-            match self.constant_context(scope).eval(e) {
-                Ok(value) => inner.push((*name, ScopeValue::Constant(value))),
-                Err(_) => define(*name, &[], e, scope.len(), &mut inner)?,
-            }
-        }
-        Ok(inner)
-    }
-
-    /// Enumerates the values of a quantifier's variables, and returns one copy of `scope` for each combination, with
-    /// the variables added. For example, `\A i \in {1, 2}` gives one scope with `i = 1` and one with `i = 2`.
-    fn quantified_scopes(&self, bindings: &[Binding], scope: &Scope) -> Eval<Vec<Scope>> {
-        let (run, mut all) = (self.constant_context(scope), Vec::new());
-        run.each(bindings, &mut |_| {
-            let names = bindings.iter().flat_map(|binding| &binding.names);
-            let bound_names = names.map(|name| Ok((*name, ScopeValue::Constant(run.bound_value(*name)?))));
-            all.push(scope.iter().cloned().map(Ok).chain(bound_names).collect::<Eval<_>>()?);
-            Ok(ControlFlow::Continue(()))
-        })
-        .map_err(|fault| Fault {
-            message: format!("a property must quantify over a constant set here: {}", fault.message),
-            ..fault
-        })?;
-        Ok(all)
-    }
-
-    /// Returns an evaluation context in which reading a variable fails, so that only constant expressions have a value.
-    fn constant_context<'r>(&'r self, scope: &'r Scope) -> EvalContext<'r> {
-        static NOTHING: StateView<'_> = StateView { globals: Vec::new(), processes: Vec::new(), stale: Vec::new() };
-        let mut run = EvalContext::of_states(self.program, &NOTHING, None);
-        run.identifiers = Some(self.identifiers.clone());
-        run.bind_scope(scope);
-        run
-    }
-}
-
-/// Adds the definition `name(parameters) == body` to `scope`. The `body` is evaluated later, where `name` is used.
-///
-/// Fails if `scope` already binds `name`, which happens in a recursive call. A mention of `name` in `body` would then
-/// mean the existing binding, but the delayed evaluation would find the new one.
-fn define(name: BoundId, parameters: &[BoundId], body: &Expr, outer_count: usize, scope: &mut Scope) -> Eval<()> {
-    if scope.iter().any(|(known, _)| *known == name) {
-        return Err(Fault::at("a recursive temporal formula can only take constants", body.span));
-    }
-    scope.push((
-        name,
-        ScopeValue::Defined { parameters: parameters.to_vec(), body: Arc::new(body.clone()), outer_count },
-    ));
-    Ok(())
-}
-
-impl Predicate {
-    fn new(e: &Expr, scope: &Scope) -> Self {
-        Self { expr: Arc::new(e.clone()), scope: scope.clone() }
-    }
+/// Compiles `term`, the translation of `clause`.
+fn compile<'s>(
+    builder: &mut Builder<'s>,
+    role: Role,
+    clause: &Clause,
+    term: &'s Term,
+) -> Result<CompiledClause, mpcal_eval::Error> {
+    Ok(match (role, &clause.formula) {
+        (Role::Property, Formula::Steps(_, subscript)) => CompiledClause::Steps(
+            builder.steps(term)?.into_iter().map(|[a, v]| (a, subscript.as_ref().map(|_| v))).collect(),
+        ),
+        (Role::Property, _) => CompiledClause::Temporal(builder.temporal(term)?),
+        (_, Formula::Steps(..)) => CompiledClause::Steps(vec![(builder.expression(term), None)]),
+        _ => CompiledClause::State(builder.expression(term)),
+    })
 }
 
 impl Temporal {
-    /// Returns this formula if `holds` is `true`, and its negation otherwise.
-    fn with_polarity(self, holds: bool) -> Self {
+    /// Converts the evaluator's formula, and simplifies its constant parts.
+    fn of(formula: &mpcal_eval::Temporal, predicate: &dyn Fn(usize) -> Predicate) -> Self {
+        match formula {
+            mpcal_eval::Temporal::Predicate(index) => Self::Holds(predicate(*index)),
+            mpcal_eval::Temporal::Not(inner) => Self::of(inner, predicate).negated(),
+            mpcal_eval::Temporal::All(parts) => Self::all(parts.iter().map(|part| Self::of(part, predicate))),
+            mpcal_eval::Temporal::Always(inner) => Self::of(inner, predicate).always(),
+        }
+    }
+
+    fn negated(self) -> Self {
         match self {
-            _ if holds => self,
             Self::Not(inner) => *inner,
             Self::Holds(_) | Self::All(_) | Self::Always(_) => Self::Not(Box::new(self)),
         }
@@ -341,26 +182,17 @@ impl Temporal {
         Self::Always(Box::new(self))
     }
 
-    fn eventually(self) -> Self {
-        self.with_polarity(false).always().with_polarity(false)
-    }
-
-    /// Builds the conjunction of `parts` if `is_and` is `true`, and their disjunction otherwise.
-    ///
-    /// Short-circuits at a constant part that decides the result, such as `FALSE` in a conjunction. That part may be a
-    /// guard for the later parts, so evaluating them could fail.
-    fn junction(is_and: bool, parts: impl IntoIterator<Item = Eval<Self>>) -> Eval<Self> {
+    /// Returns the flattened conjunction of `parts`, which is `FALSE` if one of them is.
+    fn all(parts: impl Iterator<Item = Self>) -> Self {
         let mut all = Vec::new();
         for part in parts {
-            match part?.with_polarity(is_and) {
-                Self::Not(inner) if matches!(&*inner, Self::All(none) if none.is_empty()) => {
-                    return Ok(inner.with_polarity(!is_and))
-                }
+            match part {
+                Self::Not(ref inner) if matches!(&**inner, Self::All(none) if none.is_empty()) => return part,
                 Self::All(more) => all.extend(more),
                 other => all.push(other),
             }
         }
-        Ok(<[_; 1]>::try_from(all).map_or_else(Self::All, |[only]| only).with_polarity(is_and))
+        <[_; 1]>::try_from(all).map_or_else(Self::All, |[only]| only)
     }
 
     /// Splits this formula into conjuncts that the checker can verify separately. Where possible, a conjunct is
@@ -377,21 +209,6 @@ impl Temporal {
                 Self::Always(_) => inner.into_obligations(),
                 Self::Not(_) => vec![Obligation::Temporal(inner.always())],
             },
-        }
-    }
-}
-
-impl<'r> EvalContext<'r> {
-    /// Defines each name in `scope` in this evaluation context, so that a part of a property can refer to it. The names
-    /// stay defined for the rest of the evaluation.
-    pub(super) fn bind_scope(&self, scope: &'r Scope) {
-        for (name, meaning) in scope {
-            let bound = match meaning {
-                ScopeValue::Constant(value) => BoundValue::Value(Ok(value.clone())),
-                ScopeValue::Defined { parameters, body, .. } if parameters.is_empty() => BoundValue::Lazy(body),
-                ScopeValue::Defined { parameters, body, .. } => BoundValue::Operator(parameters, body),
-            };
-            self.bind(*name, bound);
         }
     }
 }

@@ -1,18 +1,19 @@
-//! The interpreter's view of a model ([`Program`]), the representation of its states, and the initial states.
+//! The interpreter's view of a model ([`Program`]), and the representation of its states.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::OnceLock;
 
 use mpcal_values::Value;
 
-use super::detector::DifferenceDetector;
-use super::expression::{EvalContext, Fault};
-use super::membership::is_large;
+use super::predicate::Predicate;
+use super::section_code::SectionCode;
+use super::warnings::Watch;
+use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::compilation::Compilation;
 use crate::ir::normal::{Body, End, Normal, Section};
 use crate::ir::resolved::{
-    Expr, ExprKind, FairAction, Initial, MappingMacroId, Model, Observation, Specification, VariableId,
+    ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification, VariableId,
 };
 use crate::ir::translated::TranslatedNames;
 use crate::ir::trees::CheckableModel;
@@ -43,18 +44,18 @@ pub struct Program {
     pub(super) model: Model,
     pub(super) normal: Normal,
     pub(super) constants: Vec<Value>,
-    /// For each operator, a cache for its value if the operator is constant, and `None` otherwise.
-    pub(super) constant_cache: Vec<Option<OnceLock<Value>>>,
-    /// For each operator, `true` if it defines a set that may be infinite or very large. A membership test does not
-    /// enumerate such a set.
-    pub(super) large: Vec<bool>,
     /// For each variable of the model, the part of a state that holds its value. The vector is indexed by variable id.
     locations: Vec<VariableLocation>,
     /// The names that the PlusCal translation declares, which properties may mention.
     pub(super) names: TranslatedNames,
-    /// A detector that records the evaluations in which TLC would behave differently from this interpreter. It is
-    /// `None` if detection is off.
-    pub(super) watch: Option<DifferenceDetector>,
+    /// The record of the evaluations in which TLC may behave differently, or `None` if they are not detected.
+    pub(super) watch: Option<Watch>,
+    /// `true` to count the evaluations of each expression.
+    pub(super) is_counting: bool,
+    /// The compiled expressions. They are compiled on first use, after which no other field may change.
+    code: OnceLock<SectionCode>,
+    /// The compiled initial conditions and stuttering actions of a user-written specification.
+    pub(super) conditions: OnceLock<[Vec<Predicate>; 2]>,
 }
 
 /// The part of a state that stores a variable.
@@ -185,14 +186,15 @@ impl Program {
             locations[variable.index()] = VariableLocation::Observed(*observation);
         }
         Ok(Self {
-            constant_cache: new_constant_cache(&model),
-            large: operators_that(&model, is_large),
             model,
             normal,
             constants,
             locations,
             names: TranslatedNames::default(),
             watch: None,
+            is_counting: false,
+            code: OnceLock::new(),
+            conditions: OnceLock::new(),
         })
     }
 
@@ -325,6 +327,16 @@ impl Program {
         self.model.questions.as_ref()?.specification.as_ref()
     }
 
+    /// Returns the operators that the configuration names, apart from the specification.
+    pub(super) fn configured_properties(&self) -> &[ResolvedProperty] {
+        self.model.questions.as_ref().map_or(&[], |questions| &questions.all)
+    }
+
+    #[inline]
+    pub(super) fn code(&self) -> &SectionCode {
+        self.code.get_or_init(|| with_stack(|| SectionCode::new(self)))
+    }
+
     pub(super) fn location(&self, variable: VariableId) -> VariableLocation {
         self.locations[variable.index()]
     }
@@ -341,143 +353,6 @@ impl Program {
     pub(super) fn section(&self, process: &Process) -> Option<&Section> {
         let Pc::At(label) = process.pc else { return None };
         self.body(process).sections.iter().find(|section| section.label == label)
-    }
-
-    /// Returns all initial states. A variable declared as `x \in S` starts with each element of `S`.
-    ///
-    /// # Errors
-    /// Fails if an initial value cannot be evaluated, or if two processes have the same identifier, because they would
-    /// share one `pc` in the translation.
-    pub fn initial(&self) -> Result<Vec<State>, Fault> {
-        let mut owners = BTreeMap::new();
-        let mut states = vec![State { globals: Vec::new(), processes: Vec::new() }];
-        for global in &self.model.globals {
-            let initial = &self.model.variable(*global).initial;
-            states = self.initialize_variable(states, initial, None, |state, value| state.globals.push(value))?;
-        }
-        for (of, process) in self.model.processes.iter().enumerate() {
-            let first =
-                states.first().ok_or("there is no initial state: a variable is initialized from an empty set")?;
-            let run = EvalContext::of_section(self, first.globals.clone(), dummy_process());
-            let ids = match &process.selves {
-                Initial::Value(e) => vec![run.eval(e)?],
-                Initial::Element(e) => run.elements(e)?,
-                Initial::None => vec![Value::DEFAULT_INIT],
-            };
-            for id in ids {
-                owners.keys().for_each(|earlier| self.watch_identifier(&id, earlier, &process.selves));
-                if let Some(other) = owners.insert(id.clone(), process.name) {
-                    return Err(
-                        format!("the processes {other} and {} have the same identifier, {id}", process.name).into()
-                    );
-                }
-                states = self.add_process(states, of, &id)?;
-            }
-        }
-        Ok(states)
-    }
-
-    /// Extends the partly built initial states `states` with the process `id` of the given process declaration. If the
-    /// process's variables have several possible initial values, each state is copied once per combination.
-    fn add_process(&self, mut states: Vec<State>, declaration: usize, id: &Value) -> Result<Vec<State>, Fault> {
-        let process = &self.model.processes[declaration];
-        let archetype = &self.model.archetypes[process.archetype.index()];
-        let first = self.normal.archetypes[process.archetype.index()].sections.first();
-        let pc = first.map_or(Pc::Done, |section| Pc::At(section.label));
-        let fresh = Process { declaration, id: id.clone(), pc, ..dummy_process() };
-        let at = states.first().map_or(0, |state| state.processes.len());
-        states.iter_mut().for_each(|state| state.processes.push(fresh.clone()));
-        for (parameter, argument) in archetype.parameters.iter().zip(&process.arguments) {
-            if let crate::ir::resolved::Argument::Value(e) = argument {
-                states = self.initialize_parameter(states, e, at, *parameter)?;
-            }
-        }
-        for local in &archetype.locals {
-            let initial = &self.model.variable(*local).initial;
-            states = self.initialize_variable(states, initial, Some(at), |state, value| {
-                state.processes[at].locals.insert(*local, value);
-            })?;
-        }
-        Ok(states)
-    }
-
-    /// Evaluates the argument `e` of a process, and stores the result as the initial value of `parameter`. This is done
-    /// in each of the partly built initial `states`. `at` is the index of the process within a state.
-    fn initialize_parameter(
-        &self,
-        states: Vec<State>,
-        e: &Expr,
-        at: usize,
-        parameter: VariableId,
-    ) -> Result<Vec<State>, Fault> {
-        let initialize = |mut state: State| {
-            let run = EvalContext::of_section(self, state.globals.clone(), state.processes[at].clone());
-            let value = run.eval(e)?;
-            state.processes[at].locals.insert(parameter, value);
-            Ok(state)
-        };
-        states.into_iter().map(initialize).collect()
-    }
-
-    /// Initializes one variable in each of `states`. A variable may have several initial values, so the result has one
-    /// copy of each state for each value. `set` stores the value in the copy.
-    fn initialize_variable(
-        &self,
-        states: Vec<State>,
-        initial: &Initial,
-        process: Option<usize>,
-        set: impl Fn(&mut State, Value),
-    ) -> Result<Vec<State>, Fault> {
-        let mut all = Vec::new();
-        for state in states {
-            let own = process.map_or_else(dummy_process, |at| state.processes[at].clone());
-            let run = EvalContext::of_section(self, state.globals.clone(), own);
-            let values = match initial {
-                Initial::None => vec![Value::DEFAULT_INIT],
-                Initial::Value(e) => vec![run.eval(e)?],
-                Initial::Element(e) => run.elements(e)?,
-            };
-            for value in values {
-                let mut next = state.clone();
-                set(&mut next, value);
-                all.push(next);
-            }
-        }
-        Ok(all)
-    }
-}
-
-/// Creates the cache for the values of constant operators, with one entry per operator of the model. An operator is
-/// constant if it has no parameters and does not depend on the state. Its entry is an empty cell, and the entry of any
-/// other operator is `None`.
-fn new_constant_cache(model: &Model) -> Vec<Option<OnceLock<Value>>> {
-    let varies = operators_that(model, |body, varies| {
-        body.any(&mut |e| match &e.kind {
-            ExprKind::Variable(_) | ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue => true,
-            ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => varies[id.index()],
-            ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => {
-                model.constants[id.index()].replaced.is_some_and(|by| varies[by.index()])
-            }
-            _ => false,
-        })
-    });
-    let all = model.operators.iter().zip(varies);
-    all.map(|(operator, varies)| (operator.parameters.is_empty() && !varies).then(OnceLock::new)).collect()
-}
-
-/// Finds the operators that have a property that spreads from callees to callers, such as "reads a variable". Returns
-/// one flag per operator.
-///
-/// The callback `has` tests the body of one operator. It also receives the current flags of all operators, so that it
-/// can look up callees. The test is repeated until no flag changes, which gives the least fixed point.
-pub(super) fn operators_that(model: &Model, has: impl Fn(&Expr, &[bool]) -> bool) -> Vec<bool> {
-    let mut current = vec![false; model.operators.len()];
-    loop {
-        let next: Vec<_> = model.operators.iter().map(|operator| has(&operator.body, &current)).collect();
-        if next == current {
-            return current;
-        }
-        current = next;
     }
 }
 

@@ -3,21 +3,21 @@
 //! A *path* is one resolution of a section's nondeterministic choices (`either` and `with`). Paths are enumerated
 //! depth-first by re-execution: the section runs again from its start, and replays a prefix of the previous choices.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use mpcal_eval::embedded::{Handle, Session};
 use mpcal_values::Value;
 
 use super::branches::Branch;
-use super::environment::BoundValue;
-use super::expression::{index, Eval, EvalContext, Fault, MappingContext};
+use super::context::{part, EvalContext, MappingContext};
+use super::fault::{Eval, Fault};
 use super::program::{CallFrame, Pc, Process, Program, Referent, State, VariableLocation};
 use super::step_matching::StepMatcher;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Step};
-use crate::ir::resolved::{Argument, Expr, ExprId, Initial, PathStep, ProcedureId, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, Expr, Initial, PathStep, ProcedureId, VariableId, VariableKind};
 
 /// All transitions that one process can take from one state.
 #[derive(Debug)]
@@ -55,14 +55,11 @@ impl<F: Into<Fault>> From<F> for PathStop {
     }
 }
 
-/// The number of evaluations of each expression.
-pub(super) type EvaluationCounts = RefCell<HashMap<ExprId, u64>>;
-
 impl Program {
     /// Executes every path through the current critical section of a process, and returns the resulting transitions.
     #[must_use]
     pub fn run(&self, globals: &[Value], process: &Process) -> Successors {
-        self.run_with(globals, process, None, None).0
+        self.run_with(globals, process, None).0
     }
 
     /// Returns the transitions of a process like [`run`](Self::run), but skips paths that fail and tries at most
@@ -77,7 +74,7 @@ impl Program {
         max_paths: usize,
     ) -> (Vec<Transition>, bool) {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return (Vec::new(), true) };
-        let (mut run, mut transitions) = (EvalContext::of_section(self, globals.to_vec(), process.clone()), Vec::new());
+        let (mut run, mut transitions) = (EvalContext::new(self, globals.to_vec(), process.clone()), Vec::new());
         let mut remaining = max_paths;
         run.each_path(globals, process, |run| {
             if remaining == 0 {
@@ -94,13 +91,12 @@ impl Program {
 
     /// Executes every path through the current critical section of `process`, and returns the resulting transitions.
     ///
-    /// If `counts` is given, evaluations are counted in it. If `matcher` is given, a path produces a transition only if
+    /// If `matcher` is given, a path produces a transition only if
     /// it agrees with the step that the matcher took from a log. The matcher is handed back as the second result.
     pub(super) fn run_with<'r>(
         &'r self,
         globals: &[Value],
         process: &Process,
-        counts: Option<&'r EvaluationCounts>,
         matcher: Option<StepMatcher<'r>>,
     ) -> (Successors, Option<StepMatcher<'r>>) {
         let mut successors = Successors { touched: Vec::new(), ways: Vec::new(), fault: None };
@@ -111,8 +107,8 @@ impl Program {
             successors.fault = Some(format!("the process is at the unknown label {}", process.label()).into());
             return (successors, matcher);
         };
-        let mut run = EvalContext::of_section(self, globals.to_vec(), process.clone());
-        (run.counts, run.matcher) = (counts, matcher);
+        let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
+        run.matcher = matcher;
         run.each_path(globals, process, |run| {
             let result = run.block(&section.block);
             match result.and_then(|()| run.check_logged_step(globals, process)) {
@@ -138,7 +134,7 @@ impl Program {
     #[must_use]
     pub fn blocking_spans(&self, globals: &[Value], process: &Process) -> Vec<Span> {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return Vec::new() };
-        let mut run = EvalContext::of_section(self, globals.to_vec(), process.clone());
+        let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
         run.blocked_at = Some(Vec::new());
         run.each_path(globals, process, |run| {
             drop(run.block(&section.block));
@@ -148,10 +144,10 @@ impl Program {
     }
 
     /// Returns all states that one step of any process leads to.
-    pub(super) fn successors(&self, state: &State, counts: Option<&EvaluationCounts>) -> Result<Vec<State>, Fault> {
+    pub(super) fn successors(&self, state: &State) -> Result<Vec<State>, Fault> {
         let mut states = Vec::new();
         for (at, process) in state.processes.iter().enumerate() {
-            let result = self.run_with(&state.globals, process, counts, None).0;
+            let result = self.run(&state.globals, process);
             for transition in result.ways {
                 let mut next = state.clone();
                 transition.globals.into_iter().for_each(|(global, value)| next.globals[global as usize] = value);
@@ -203,15 +199,15 @@ impl<'r> EvalContext<'r> {
     /// Nondeterministically chooses an element of `set`, for `with (x \in set)`.
     ///
     /// A critical section runs again for each combination of choices. If the previous run reached this choice in the
-    /// same way, its list of elements is normally reused instead of evaluating `set` again.
-    fn pick(&mut self, set: &'r Expr) -> Result<Value, PathStop> {
+    /// same way, its set is normally reused instead of evaluating `set` again.
+    fn pick(&mut self, set: &'r Expr) -> Result<Handle, PathStop> {
         let at = self.trace.len();
-        if at >= self.plan.len() || self.counts.is_some() || self.matcher.is_some() {
-            self.options.resize_with(at + 1, Vec::new);
-            self.options[at] = self.elements(set)?;
-        }
-        let chosen = self.choose(self.options[at].len())?;
-        Ok(self.options[at][chosen].clone())
+        let known = self.options.get(at).copied().flatten().filter(|_| at < self.plan.len() && self.matcher.is_none());
+        let (set, len) = known.map_or_else(|| self.evaluate(set, Session::enumerate), Ok)?;
+        self.options.resize(self.options.len().max(at + 1), None);
+        self.options[at] = Some((set, len));
+        let chosen = self.choose(len)?;
+        Ok(self.session().element(set, chosen))
     }
 
     pub(super) fn block(&mut self, block: &'r Block) -> Result<(), PathStop> {
@@ -274,7 +270,10 @@ impl<'r> EvalContext<'r> {
             let value = match &self.program.model.variable(*local).initial {
                 Initial::None => Value::DEFAULT_INIT,
                 Initial::Value(e) => self.eval(e)?,
-                Initial::Element(e) => self.pick(e)?,
+                Initial::Element(e) => {
+                    let element = self.pick(e)?;
+                    self.session().export(element).map_err(Fault::of_evaluator)?
+                }
             };
             self.frame_mut().insert(*local, value);
         }
@@ -357,23 +356,24 @@ impl<'r> EvalContext<'r> {
         match step {
             Step::Let { bound, value, .. } => {
                 // As in TLC, an error in the value is reported only when the name is used.
-                let value = self.eval(value);
-                self.bind(*bound, BoundValue::Value(value));
+                let value = self.evaluate(value, |_, value| Ok(value));
+                self.bind(*bound, value);
             }
             Step::Pick { bound, set } if self.forced_choice.as_ref().is_some_and(|(name, _)| name == bound) => {
                 let Some((_, value)) = self.forced_choice.clone() else { return Err(PathStop::Blocked) };
-                if !self.membership(&value, set)? {
+                let value = self.session().import(&value);
+                if !self.evaluate(set, |session, set| session.contains(set, value))? {
                     return Err(PathStop::Blocked);
                 }
-                self.bind(*bound, BoundValue::Value(Ok(value)));
+                self.bind(*bound, Ok(value));
             }
             Step::Pick { bound, set } => {
                 let element = self.pick(set)?;
-                self.bind(*bound, BoundValue::Value(Ok(element)));
+                self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {
                 let value = self.read(*parameter, indices)?.map_err(|fault| self.used_at(*parameter, *span, fault));
-                self.bind(*bound, BoundValue::Value(value));
+                self.bind(*bound, value);
             }
             Step::Write { parameter, indices, value, span, .. } => {
                 self.check_write(*parameter)?;
@@ -396,7 +396,7 @@ impl<'r> EvalContext<'r> {
                 self.yielded = Some(self.eval(e));
             }
             Step::Await(e) => {
-                if !self.guard(e)? {
+                if !self.truth(e)? {
                     return Err(PathStop::Blocked);
                 }
             }
@@ -455,17 +455,17 @@ impl<'r> EvalContext<'r> {
     ///
     /// An outer `Err` stops the execution path at once. An inner `Err`, such as an index outside the domain, is
     /// deferred: as with a `with` binding, it is reported only if the value is used.
-    fn read(&mut self, parameter: VariableId, indices: &'r [Expr]) -> Result<Eval<Value>, PathStop> {
+    fn read(&mut self, parameter: VariableId, indices: &'r [Expr]) -> Result<Eval<Handle>, PathStop> {
         let target = self.target(parameter);
         let Some(mapping) = target.mapping else {
             let read =
-                |indices: Vec<Value>| indices.iter().try_fold(self.variable(target.variable)?, |v, i| index(&v, i));
+                |indices: Vec<Value>| Ok(self.session().import(part(self.variable(target.variable)?, &indices)?));
             return Ok(self.indices(indices).and_then(read));
         };
         let indices = self.indices(indices)?;
         let recorded = self.match_mapped_access(&target, &indices, None)?;
         if let (Some(value), true) = (&recorded, self.is_global(&target)) {
-            return Ok(Ok(value.clone()));
+            return Ok(Ok(self.session().import(value)));
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;
         let yielded = self.mapping(target.variable, indices, None, body)?;
@@ -474,7 +474,7 @@ impl<'r> EvalContext<'r> {
             Some(value) if yielded.as_ref() != Ok(&value) => Err(self.reject_path(|| {
                 format!("a read of {value} was recorded, but the mapping macro yields a different value")
             })),
-            _ => Ok(yielded),
+            _ => Ok(yielded.map(|value| self.session().import(&value))),
         }
     }
 
@@ -510,8 +510,7 @@ impl<'r> EvalContext<'r> {
 
     /// Assigns `value` to the element of a variable at `path`, or to the whole variable if `path` is empty.
     pub(super) fn assign(&mut self, span: Span, id: VariableId, path: &[Value], value: Value) -> Eval<()> {
-        let old = self.variable(id)?;
-        let new = self.update(span, &old, path, &mut |_| Ok(value.clone()))?;
+        let new = self.update(span, self.variable(id)?, path, value)?;
         if let VariableLocation::Global(at) = self.program.location(id) {
             self.set_global(at, new);
             return Ok(());

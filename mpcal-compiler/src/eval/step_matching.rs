@@ -18,7 +18,7 @@ use std::sync::Arc;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
-use super::expression::{index, EvalContext};
+use super::context::{part, EvalContext};
 use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors};
 use crate::base::source::Span;
@@ -143,8 +143,6 @@ impl<'r> StepMatcher<'r> {
             let overlaps = |other: &ResolvedAccess<'_>| {
                 other.variable == variable && other.indices.iter().zip(indices).all(|(other, own)| other == own)
             };
-            let value =
-                |run: &EvalContext<'_>| indices.iter().try_fold(run.variable(variable)?, |value, i| index(&value, i));
             let (verb, run) = match access.is_write {
                 // A read after a write returns the written value, not the value from before the step.
                 false if self.plain[..n].iter().any(|other| other.access.is_write && overlaps(other)) => continue,
@@ -153,8 +151,8 @@ impl<'r> StepMatcher<'r> {
                 true if self.plain[n + 1..].iter().any(|other| other.access.is_write && overlaps(other)) => continue,
                 true => ("written", after),
             };
-            let found = value(run);
-            if found.as_ref() != Ok(recorded) {
+            let found = run.variable(variable).and_then(|whole| part(whole, indices));
+            if found != Ok(recorded) {
                 let found = found.map_or_else(|fault| fault.message, |value| value.to_string());
                 return Err(self.reject(|| format!("{access} was recorded, where {found} is {verb} in the model")));
             }
@@ -311,7 +309,7 @@ impl Program {
     ) -> (Vec<Effects>, bool) {
         let is_open = |used: &ResolvedAccess<'_>| matches!(self.location(used.variable), VariableLocation::Global(at) if open[at as usize]);
         let (mut alternatives, mut is_complete) = (vec![(globals.to_vec(), Effects::default())], true);
-        let mut run = EvalContext::of_section(self, globals.to_vec(), process.clone());
+        let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
         // Operators in mapping macros see the values from before the step.
         run.step_start_values = (0..).zip(globals.iter().cloned()).collect();
         for used in self.resolve_accesses(process, accesses).filter(|used| !is_open(used) || used.mapping.is_some()) {
@@ -354,7 +352,7 @@ impl Program {
         effects: &Effects,
     ) -> (Successors, Option<String>) {
         let matcher = StepMatcher::new(self, process, accesses, effects);
-        let (successors, matcher) = self.run_with(globals, process, None, Some(matcher));
+        let (successors, matcher) = self.run_with(globals, process, Some(matcher));
         (successors, matcher.and_then(|matcher| matcher.best_mismatch).map(|(_, mismatch)| mismatch))
     }
 
@@ -367,8 +365,8 @@ impl Program {
             .resolve_accesses(process, std::slice::from_ref(access))
             .next()
             .filter(|used| used.mapping.is_none())?;
-        let run = EvalContext::of_section(self, globals.to_vec(), process.clone());
-        used.indices.iter().try_fold(run.variable(used.variable).ok()?, |value, i| index(&value, i).ok())
+        let run = EvalContext::new(self, globals.to_vec(), process.clone());
+        part(run.variable(used.variable).ok()?, &used.indices).ok().cloned()
     }
 
     /// Returns the names of the archetype's parameters that refer to `target`.
@@ -416,14 +414,14 @@ impl<'r> EvalContext<'r> {
                 return Err(PathStop::Blocked);
             }
         }
-        Ok(Some((at, self.variable(*variable)?)))
+        Ok(Some((at, self.variable(*variable)?.clone())))
     }
 
     /// Checks a finished execution path through a critical section against the reads and writes that the running system
     /// logged for the step. Does nothing outside trace validation.
     pub(super) fn check_logged_step(&mut self, globals: &[Value], process: &Process) -> Result<(), PathStop> {
         let Some(mut matcher) = self.matcher.take() else { return Ok(()) };
-        let before = EvalContext::of_section(self.program, globals.to_vec(), process.clone());
+        let before = EvalContext::new(self.program, globals.to_vec(), process.clone());
         let result = matcher.check_complete(&before, self);
         self.matcher = Some(matcher);
         result

@@ -1,4 +1,4 @@
-//! A conservative static analysis that finds the critical sections that may [differ](super::difference::Difference)
+//! A conservative static analysis that finds the critical sections that may [differ](mpcal_eval::Difference)
 //! from TLC.
 //!
 //! The analysis uses the expressions of each section and their inferred types. Generated code does not detect
@@ -8,14 +8,14 @@ use std::collections::HashSet;
 
 use mpcal_values::Value;
 
-use super::comparison::any_part;
-use super::detector::OperatorOrigin;
-use super::program::{operators_that, Process, Program};
+use super::inputs::Transitive;
+use super::program::{Process, Program};
+use super::warnings::OperatorOrigin;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::compilation::Compilation;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Expr, ExprKind, Model, VariableId};
+use crate::ir::resolved::{Expr, ExprKind, VariableId};
 use crate::ir::types::Type;
 use crate::middle::infer::TypedModel;
 use crate::middle::specialize::order_independent_choices;
@@ -61,30 +61,24 @@ fn has_unusual_values(program: &Program) -> bool {
     let is_unusual = |value: &Value| match value {
         Value::Int(n) => n.unsigned_abs() > LARGE_NUMBER,
         Value::Str(text) => !text.is_ascii(),
-        Value::Bool(_) | Value::Model(_) | Value::Set(_) | Value::Seq(_) | Value::Function(_) => false,
+        Value::Model(name) => is_typed(name),
+        Value::Bool(_) | Value::Set(_) | Value::Seq(_) | Value::Function(_) => false,
     };
-    let mut found = false;
-    let mut visit = |e: &Expr| {
-        found |= e.any(&mut |e| match &e.kind {
-            ExprKind::Int(n) => is_unusual(&Value::Int(*n)),
-            ExprKind::Str(text) => !text.is_ascii(),
-            _ => false,
-        });
+    let is_unusual_literal = |e: &Expr| match &e.kind {
+        ExprKind::Int(n) => is_unusual(&Value::Int(*n)),
+        ExprKind::Str(text) => !text.is_ascii(),
+        ExprKind::ModelValue(name) => is_typed(name),
+        _ => false,
     };
-    let (model, normal) = (&program.model, &program.normal);
-    model.operators.iter().for_each(|operator| visit(&operator.body));
-    for variable in &model.variables {
-        if let crate::ir::resolved::Initial::Value(e) | crate::ir::resolved::Initial::Element(e) = &variable.initial {
-            visit(e);
-        }
-    }
-    let sections = normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections);
-    sections.for_each(|section| section.block.each_expr(&mut visit));
-    let steps = normal.mapping_macros.iter().flat_map(|body| body.steps());
-    steps.for_each(|step| step.each(&mut |step| step.each_expr(&mut visit)));
-    found
+    let bodies = program.model.operators.iter().map(|operator| &operator.body);
+    let mut roots = bodies.chain(program.process_expressions().into_iter().map(|(e, _)| e));
+    roots.any(|e| e.any(&mut |e| is_unusual_literal(e)))
         || program.constants.iter().any(|value| any_part(value, &is_unusual))
-        || program.watch.as_ref().is_some_and(|watch| watch.has_typed_model_values)
+}
+
+/// Returns `true` if TLC gives a type to the model value with this name, as it does to `K_one`.
+fn is_typed(name: &str) -> bool {
+    matches!(name.as_bytes(), [_, b'_', _, ..])
 }
 
 /// Finds the critical sections that TLC and this interpreter should evaluate identically, and returns their spans. A
@@ -122,11 +116,11 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
         ExprKind::Or(list) => list.len() > 1,
         kind => matches!(kind, ExprKind::Quantified(Quantifier::Exists, ..)),
     };
-    let (differing, branching) =
-        (TransitiveTest::new(model, &may_differ), TransitiveTest::new(model, &has_alternatives));
+    let differing = Transitive::new(model, |e| may_differ(e).then_some(()));
+    let branching = Transitive::new(model, |e| has_alternatives(e).then_some(()));
     let is_suspect = |step: &Step| {
-        let mut found = matches!(step, Step::Await(e) if branching.holds(e));
-        step.each_expr(&mut |e| found |= differing.holds(e));
+        let mut found = matches!(step, Step::Await(e) if !branching.of(e).is_empty());
+        step.each_expr(&mut |e| found |= !differing.of(e).is_empty());
         found
     };
     let mut macros = HashSet::new();
@@ -146,7 +140,7 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
     let (mut all, mut suspects) = (HashSet::new(), HashSet::new());
     for section in normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections) {
         let mut found = false;
-        section.block.each_expr(&mut |e| found |= differing.holds(e));
+        section.block.each_expr(&mut |e| found |= !differing.of(e).is_empty());
         section.block.each_step(&mut |step| {
             found |= match step {
                 Step::Read { parameter, .. } | Step::Write { parameter, .. } => is_mapped_by_suspect(parameter),
@@ -158,33 +152,13 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
     &all - &suspects
 }
 
-/// A search for subexpressions that satisfy `test`, which also looks inside the operators that an expression calls,
-/// directly or indirectly. The result for each operator is computed once and stored in `operators`.
-struct TransitiveTest<'m> {
-    model: &'m Model,
-    test: &'m dyn Fn(&Expr) -> bool,
-    operators: Vec<bool>,
-}
-
-impl<'m> TransitiveTest<'m> {
-    fn new(model: &'m Model, test: &'m dyn Fn(&Expr) -> bool) -> Self {
-        Self { model, test, operators: operators_that(model, |body, known| reaches(model, body, test, known)) }
-    }
-
-    fn holds(&self, e: &Expr) -> bool {
-        reaches(self.model, e, self.test, &self.operators)
-    }
-}
-
-/// Returns `true` if `test` holds for some part of `e`, or for some part of an operator that `e` uses. Operator bodies
-/// are not searched here: `operators` gives the result known so far for each operator, by index.
-fn reaches(model: &Model, e: &Expr, test: &dyn Fn(&Expr) -> bool, operators: &[bool]) -> bool {
-    e.any(&mut |e| {
-        let callee = match &e.kind {
-            ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => Some(*id),
-            ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => model.constants[id.index()].replaced,
-            _ => None,
-        };
-        test(e) || callee.is_some_and(|id| operators[id.index()])
-    })
+/// Returns `true` if `test` holds for `value` or for any value nested in it.
+fn any_part(value: &Value, test: &dyn Fn(&Value) -> bool) -> bool {
+    test(value)
+        || match value {
+            Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => false,
+            Value::Set(set) => set.iter().any(|x| any_part(x, test)),
+            Value::Seq(items) => items.iter().any(|x| any_part(x, test)),
+            Value::Function(f) => f.iter().any(|(key, x)| any_part(&key, test) || any_part(x, test)),
+        }
 }

@@ -94,7 +94,7 @@ fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
         | TermKind::Exists(binders, _)
         | TermKind::Map(binders, _)
         | TermKind::Function(binders, _) => binders.iter().flat_map(|b| &b.names).copied().for_each(visit),
-        TermKind::Choose(binder, _) | TermKind::Filter(binder, _) => binder.names.iter().copied().for_each(visit),
+        TermKind::Choose(binder, ..) | TermKind::Filter(binder, _) => binder.names.iter().copied().for_each(visit),
         _ => {}
     }
 }
@@ -184,6 +184,11 @@ impl Analysis {
         own
     }
 
+    /// Records the names that a term outside any definition may evaluate repeatedly.
+    pub(super) fn count_root(&mut self, term: &Term) {
+        self.count_uses(term, 0, &mut HashMap::default());
+    }
+
     /// Records the names that `term` may evaluate repeatedly. `depth` is the number of enclosing loops and operator
     /// bodies, and `bound` maps each name to the depth of its binder and to `true` once it has been used.
     fn count_uses(&mut self, term: &Term, depth: u32, bound: &mut HashMap<LocalId, (u32, bool)>) {
@@ -258,6 +263,7 @@ impl Analysis {
                 | Builtin::StrongFairness,
                 _,
             ) => primed(Level::Temporal),
+            TermKind::Builtin(Builtin::Counted(_), _) => Summary { is_impure: true, level: Level::State, ..node },
             TermKind::Builtin(Builtin::Native(id), _) => match library::native(*id).effect {
                 Effect::Cheap => node,
                 Effect::Pure => Summary { has_loop: true, ..node },
@@ -291,7 +297,7 @@ impl Analysis {
             TermKind::Local(used, _) => *used == id,
             TermKind::Builtin(Builtin::If, parts) => strict(&parts[0]) || strict(&parts[1]) && strict(&parts[2]),
             TermKind::Builtin(Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Assert, parts) => {
-                strict(&parts[0])
+                parts.first().is_some_and(strict)
             }
             TermKind::Builtin(_, parts) => parts.iter().any(strict),
             TermKind::Record(fields) | TermKind::RecordSet(fields) => fields.iter().any(|(_, value)| strict(value)),
@@ -301,7 +307,7 @@ impl Analysis {
             | TermKind::Exists(binders, _)
             | TermKind::Map(binders, _)
             | TermKind::Function(binders, _) => strict(&binders[0].set),
-            TermKind::Choose(binder, _) | TermKind::Filter(binder, _) => strict(&binder.set),
+            TermKind::Choose(binder, ..) | TermKind::Filter(binder, _) => strict(&binder.set),
             TermKind::Let(definitions, body) => {
                 strict(body)
                     || definitions.iter().any(|(name, definition)| {

@@ -6,9 +6,9 @@ use super::action::{Action, Mode};
 use super::analysis::Level;
 use super::scope::Scope;
 use super::{builtins, Compiler, Scoped};
-use crate::machine::{Closure, Code, ErrorKind, Eval, Machine, Pattern, Site};
-use crate::spec::{Binder, Builtin, Dialect, LocalId, Location, Term, TermKind};
-use crate::value::{Kind, Symbolic, ValueId};
+use crate::machine::{Closure, Code, ErrorKind, Eval, Machine, Pattern, Site, Size};
+use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
+use crate::value::{Symbolic, ValueId};
 
 /// The compiled bounds of a quantifier.
 pub(super) struct Bounds(Vec<(Pattern, Code)>);
@@ -114,17 +114,17 @@ impl<'s> Compiler<'s> {
                     Ok(m.finish_set(start))
                 })
             }
-            TermKind::Choose(binder, body) => self.choose(t, binder, body),
+            TermKind::Choose(binder, body, order) => self.choose(t, binder, body, *order),
             TermKind::Filter(binder, body) => self.filter(t, binder, body),
             TermKind::Function(binders, body) => self.function(t, binders, body, false),
             _ => self.value(t),
         }
     }
 
-    fn choose(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term) -> Code {
+    fn choose(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term, order: ChoiceOrder) -> Code {
         let (mut scope, location) = (t.scope, t.term.location);
         let (pattern, set) = (self.pattern(binder, &mut scope), self.value(t.with(&binder.set)));
-        let may_warn = self.spec.dialect == Dialect::Rust && !self.summary(t).is_impure;
+        let may_warn = self.machine.is_watching && !self.summary(t).is_impure;
         let body = self.loop_body(Scoped { term: body, scope });
         Code::at(location, move |m| {
             let (set, mut chosen) = (set.run(m)?, ValueId::NONE);
@@ -137,8 +137,8 @@ impl<'s> Compiler<'s> {
                 let set = m.excerpt(set);
                 return Err(m.fail(format!("no element of {set} satisfies the condition of this CHOOSE")));
             }
-            if may_warn && !matches!(chosen.kind(), Kind::Integer | Kind::Boolean) {
-                warn_if_order_matters(m, location, set, chosen, &holds)?;
+            if may_warn {
+                m.watch_choice(order, [set, chosen], &holds)?;
             }
             Ok(chosen)
         })
@@ -176,7 +176,8 @@ impl<'s> Compiler<'s> {
         let (closure, index) = self.closure(t, std::slice::from_ref(binder), body);
         Code::at(t.term.location, move |m| {
             let set = set.run(m).and_then(|set| m.as_set(set))?;
-            if !set.is_set() && !summary.is_impure && m.size(set).is_large() {
+            let is_lazy = |size: Size| size == Size::Infinite || size.is_large() && !summary.is_impure;
+            if !set.is_set() && is_lazy(m.size(set)) {
                 let items = m.capture(set, index);
                 return Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant));
             }
@@ -212,7 +213,9 @@ impl<'s> Compiler<'s> {
             if !is_lazy && (domain.is_set() || !m.size(domain).is_large()) {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
-                    Err(error) if summary.is_impure || error.kind == ErrorKind::Assertion => return Err(m.raise(error)),
+                    Err(error) if summary.is_impure || m.is_strict || error.kind == ErrorKind::Assertion => {
+                        return Err(m.raise(error))
+                    }
                     Err(_) => {}
                 }
             }
@@ -309,33 +312,4 @@ fn applies_to(term: &Term, names: &[LocalId]) -> bool {
         .is_some_and(|inner| matches!(inner[0].kind, TermKind::Call(..) | TermKind::Local(..)) && is_key(&inner[1]));
     term.each_child(|child| is_found = is_found || applies_to(child, names));
     is_found
-}
-
-/// Records a warning if another element satisfies a `CHOOSE`, and only the order of names puts `chosen` before it.
-fn warn_if_order_matters(
-    m: &mut Machine,
-    location: Location,
-    set: ValueId,
-    chosen: ValueId,
-    holds: &dyn Fn(&mut Machine, ValueId) -> Eval<bool>,
-) -> Eval<()> {
-    if !set.is_set() && m.size(set).is_large() || m.run.order_dependent.lock().contains_key(&location) {
-        return Ok(());
-    }
-    // The order of record fields decides which parts are compared, so any two records may be in another order.
-    let is_rival = |m: &Machine, other| match m.store.first_difference(chosen, other) {
-        Ok((one, _)) => matches!(one.kind(), Kind::String | Kind::Model) || m.store.is_record(chosen),
-        Err(_) => false,
-    };
-    let search = |m: &mut Machine| {
-        m.any(set, |m, other| {
-            let is_found = m.store.compare(chosen, other).is_lt() && is_rival(m, other) && holds(m, other)?;
-            if is_found {
-                let values = [m.excerpt(chosen), m.excerpt(other)];
-                m.run.order_dependent.lock().insert(location, values);
-            }
-            Ok(is_found)
-        })
-    };
-    m.catch(search).map(drop)
 }

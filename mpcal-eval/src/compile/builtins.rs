@@ -4,7 +4,7 @@ use super::analysis::address;
 use super::{Compiler, Scoped};
 use crate::library::{self, Effect, Native, Passing, MAX_PARAMETERS};
 use crate::machine::{Code, ErrorKind, Eval, Machine, Operator, ReadSet};
-use crate::spec::{Builtin, Dialect, Location, Term, TermKind};
+use crate::spec::{Builtin, Location, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
 /// Pushes the forced values of `codes` onto the stack, and returns the position of the first.
@@ -102,10 +102,9 @@ fn length(m: &mut Machine, value: ValueId) -> Eval {
     if let Some((ValueId::SEQUENCE, len)) = m.split_shape(value) {
         return Ok(ValueId::index(len));
     }
-    Ok(ValueId::index(match (m.force(value)?, m.store.dialect) {
-        (text, Dialect::Tlc) if text.kind() == Kind::String => m.store.name(text).encode_utf16().count(),
-        (text, _) if text.kind() == Kind::String => m.store.name(text).chars().count(),
-        (other, _) => m.explicit_sequence(other).map(|sequence| m.store.len(sequence))?,
+    Ok(ValueId::index(match m.force(value)? {
+        text if text.kind() == Kind::String => library::units(m, text).len(),
+        other => m.explicit_sequence(other).map(|sequence| m.store.len(sequence))?,
     }))
 }
 
@@ -214,6 +213,9 @@ impl<'s> Compiler<'s> {
                     Err(m.fail_as(ErrorKind::Assertion, format!("assertion failed: {}", m.store.text(message))))
                 })
             }
+            Builtin::Counted(counter) => self.counted(counter as usize, operand(0)),
+            Builtin::Differs(difference) => self.differing(t, difference, operand(0)),
+            Builtin::LibraryCall => self.library_call(t, operands),
             Builtin::Native(id) => self.native(t, library::native(id), operands),
         }
     }

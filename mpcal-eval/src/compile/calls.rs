@@ -251,7 +251,7 @@ impl<'s> Compiler<'s> {
             function = self.unfold(function, Level::Temporal)?;
         };
         let summary = self.summary(function);
-        if !callee.is_recursive && (summary.is_constant() || summary.is_impure) {
+        if !callee.is_recursive && (summary.is_constant() || summary.is_impure || self.machine.is_strict) {
             return None;
         }
         let mut plan = self.plan(function, callee, &[], Level::Temporal);

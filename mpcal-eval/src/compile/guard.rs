@@ -6,6 +6,7 @@
 
 use super::analysis::Level;
 use super::{Compiler, Scoped};
+use crate::difference::Difference;
 use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Builtin, TermKind};
 use crate::value::ValueId;
@@ -42,6 +43,22 @@ impl<'s> Compiler<'s> {
             let count = count(m, &counter)?;
             m.state.weight = m.state.weight.saturating_mul(count as u32);
             Ok(ValueId::boolean(count > 0))
+        })
+    }
+
+    /// Compiles a guard for its truth value. If an alternative after a true one fails, that is only a difference from TLC.
+    pub(crate) fn watched_guard(&mut self, t: Scoped<'s>) -> Code {
+        let (truth, location) = (self.value(t), t.term.location);
+        if !self.machine.is_watching || !self.has_choice(t, &mut { MAX_INSPECTED }) {
+            return truth;
+        }
+        let counter = self.counter(t);
+        Code::new(move |m| match m.catch(|m| count(m, &counter))? {
+            Ok(count) => Ok(ValueId::boolean(count > 0)),
+            Err(error) => truth.run(m).inspect(|_| {
+                let at = error.location.filter(|at| !m.run.is_in_library(*at));
+                m.attribute(Difference::FailingAlternative, at.unwrap_or(location));
+            }),
         })
     }
 

@@ -91,6 +91,8 @@ impl<'s> Compiler<'s> {
     fn member_of_form(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Option<Code> {
         let (location, value) = (set.term.location, Code::Local(element));
         Some(match &set.term.kind {
+            // The generated Rust evaluates every operand of a set.
+            kind if self.machine.is_strict && !matches!(kind, TermKind::Builtin(Builtin::Interval, _)) => return None,
             TermKind::Filter(binder, body) => {
                 let mut scope = set.scope;
                 let (is_member, pattern) =
@@ -108,11 +110,11 @@ impl<'s> Compiler<'s> {
                 let [low, high] = [0, 1].map(|at| self.value(set.with(&bounds[at])));
                 Code::at(location, move |m| {
                     let (range, value) = (low.integer(m)?..=high.integer(m)?, value.forced(m)?);
-                    let is_comparable =
-                        value.kind() == Kind::Model || m.store.dialect == Dialect::Rust || range.is_empty();
+
                     match m.store.as_integer(value) {
                         Some(number) => Ok(ValueId::boolean(range.contains(&number))),
-                        None if is_comparable => Ok(ValueId::FALSE),
+                        None if range.is_empty() => Ok(ValueId::FALSE),
+                        None if value.kind() == Kind::Model => Ok(ValueId::boolean(m.reject_model_value(value))),
                         None => Err(m.mismatch("an integer", value)),
                     }
                 })
@@ -132,7 +134,9 @@ impl<'s> Compiler<'s> {
                 let expected = *operator == Builtin::Intersection;
                 Code::at(location, move |m| Ok(ValueId::boolean(one.truth(m)? && other.truth(m)? == expected)))
             }
-            TermKind::Builtin(Builtin::Set, elements) if elements.len() <= 4 => {
+            TermKind::Builtin(Builtin::Set, elements)
+                if elements.len() <= 4 && self.machine.store.dialect == Dialect::Tlc =>
+            {
                 let elements = self.values(elements, set.scope);
                 Code::at(location, move |m| {
                     let (start, value) = (super::builtins::push_forced(m, &elements)?, value.forced(m)?);

@@ -7,7 +7,7 @@ use super::analysis::Level;
 use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Error, Eval, Machine};
-use crate::spec::{Binder, Builtin, Term, TermKind};
+use crate::spec::{Binder, Builtin, Dialect, Term, TermKind};
 use crate::value::ValueId;
 
 /// A formula of linear temporal logic without the next-state operator.
@@ -28,6 +28,14 @@ impl Temporal {
         match self {
             Self::Not(inner) => *inner,
             other => Self::Not(Box::new(other)),
+        }
+    }
+
+    fn constant(holds: bool) -> Self {
+        if holds {
+            Self::All(Vec::new())
+        } else {
+            Self::any([])
         }
     }
 
@@ -57,8 +65,8 @@ pub(crate) enum Obligation<'s> {
     Initially(Scoped<'s>),
     /// The `P` of `[]P`.
     Invariant(Scoped<'s>),
-    /// The formula `[A]_v` and the action `A` of `[][A]_v`.
-    Steps(Scoped<'s>, Scoped<'s>),
+    /// The parts `[A]_v`, `A` and `v` of `[][A]_v`.
+    Steps { whole: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s> },
     /// Any other temporal formula.
     Temporal(Scoped<'s>),
 }
@@ -79,6 +87,7 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a term outside any other, for its value.
     pub(crate) fn expression(&mut self, t: Scoped<'s>) -> Code {
+        self.analysis.count_root(t.term);
         self.in_new_epoch(false, |own| own.value(t))
     }
 
@@ -172,9 +181,11 @@ impl<'s> Compiler<'s> {
                     let inner = self.temporal_head(t.with(&operand[0]), &mut depth)?;
                     found.push(match &inner.term.kind {
                         _ if self.level(inner) == Level::Temporal => Obligation::Temporal(t),
-                        TermKind::Builtin(Builtin::ActionOrStutter, parts) => {
-                            Obligation::Steps(inner, inner.with(&parts[0]))
-                        }
+                        TermKind::Builtin(Builtin::ActionOrStutter, parts) => Obligation::Steps {
+                            whole: inner,
+                            action: inner.with(&parts[0]),
+                            subscript: inner.with(&parts[1]),
+                        },
                         _ => Obligation::Invariant(inner),
                     });
                 }
@@ -191,14 +202,16 @@ impl<'s> Compiler<'s> {
     /// Translates a temporal formula.
     pub(crate) fn temporal(&mut self, t: Scoped<'s>, mut depth: u32) -> Result<Temporal, Error> {
         if self.level(t) < Level::Temporal {
-            return Ok(Temporal::Predicate(self.predicate(t)));
+            return Ok(self
+                .constant_truth(t)
+                .map_or_else(|| Temporal::Predicate(self.predicate(t)), Temporal::constant));
         }
         let t = self.temporal_head(t, &mut depth)?;
         let all = |own: &mut Self, parts: Vec<Scoped<'s>>| {
             parts.into_iter().map(|part| own.temporal(part, depth)).collect::<Result<Vec<_>, _>>()
         };
         let (builtin, operands) = match &t.term.kind {
-            _ if self.level(t) < Level::Temporal => return Ok(Temporal::Predicate(self.predicate(t))),
+            _ if self.level(t) < Level::Temporal => return self.temporal(t, depth),
             TermKind::ForAll(binders, body) => {
                 return self.expand(t, binders, body).and_then(|p| all(self, p)).map(Temporal::All)
             }
@@ -225,6 +238,9 @@ impl<'s> Compiler<'s> {
                 builtin == Builtin::StrongFairness,
             ));
         }
+        if let Some(holds) = self.decided_by_constant(t, builtin, operands) {
+            return Ok(Temporal::constant(holds));
+        }
         let mut parts = all(self, operands.iter().map(|operand| t.with(operand)).collect())?.into_iter();
         let mut next = || parts.next().expect("an operator has all of its operands");
         Ok(match builtin {
@@ -242,6 +258,25 @@ impl<'s> Compiler<'s> {
             Builtin::LeadsTo => Temporal::any([next().negated(), next().eventually()]).always(),
             _ => return Err(error(t, "a temporal formula cannot be an operand of this operator")),
         })
+    }
+
+    /// Returns the value of a constant part of a temporal formula. TLC does not simplify such parts, so its dialect has
+    /// no result.
+    fn constant_truth(&mut self, t: Scoped<'s>) -> Option<bool> {
+        let is_known = self.machine.store.dialect == Dialect::Rust && self.summary(t).is_constant();
+        is_known.then(|| self.evaluate(t, Code::truth).ok())?
+    }
+
+    /// Returns the value of a junction or an implication if a constant operand decides it. That operand may guard the
+    /// others.
+    fn decided_by_constant(&mut self, t: Scoped<'s>, builtin: Builtin, operands: &'s [Term]) -> Option<bool> {
+        let (guards, deciding, result) = match builtin {
+            Builtin::And => (operands, false, false),
+            Builtin::Or => (operands, true, true),
+            Builtin::Implies => (&operands[..1], false, true),
+            _ => return None,
+        };
+        guards.iter().any(|guard| self.constant_truth(t.with(guard)) == Some(deciding)).then_some(result)
     }
 
     /// Translates the formula `t`, which is `WF_subscript(action)`, or `SF_subscript(action)` if `is_strong` is `true`.

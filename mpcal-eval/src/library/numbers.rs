@@ -2,6 +2,7 @@
 
 use super::collections::{checked, natural};
 use super::{Module, Native};
+use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};
 use crate::spec::Dialect;
 use crate::value::ValueId;
@@ -35,7 +36,13 @@ fn shift_right(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let result = match m.store.dialect {
         // This is Java's `>>>`.
         Dialect::Tlc => i64::from((number as u32).wrapping_shr(m.as_integer(a[1])? as u32) as i32),
-        Dialect::Rust => number >> natural(m, a[1])?.min(63),
+        Dialect::Rust => {
+            let distance = natural(m, a[1])?;
+            if number < 0 || distance > 31 {
+                m.notice(Difference::Shift);
+            }
+            number >> distance.min(63)
+        }
     };
     m.integer(result)
 }

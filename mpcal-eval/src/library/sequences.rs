@@ -2,6 +2,7 @@
 
 use super::collections::slice;
 use super::{Module, Native, Passing};
+use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operation, Operator, Size};
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
@@ -78,7 +79,10 @@ pub(super) fn concatenate(m: &mut Machine, one: ValueId, other: ValueId) -> Eval
 }
 
 /// Returns the elements of a string as a sequence: UTF-16 code units for TLC, and characters for the generated Rust.
-pub(super) fn units(m: &Machine, string: ValueId) -> Vec<u32> {
+pub(crate) fn units(m: &mut Machine, string: ValueId) -> Vec<u32> {
+    if !m.store.name(string).is_ascii() {
+        m.notice(Difference::NonAsciiString);
+    }
     let text = m.store.name(string);
     match m.store.dialect {
         Dialect::Tlc => text.encode_utf16().map(u32::from).collect(),

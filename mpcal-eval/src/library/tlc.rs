@@ -4,7 +4,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::collections::{field, merge, permutations, record};
 use super::{Module, Native, Passing};
+use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};
+use crate::spec::Dialect;
 use crate::value::{Symbolic, ValueId};
 
 const TLC: Module = Module::overrides("TLC");
@@ -23,7 +25,7 @@ pub(super) const TABLE: &[Native] = &[
     TLC.pure("Permutations", &[0], all_permutations),
     TLC.pure("SortSeq", &[0, 2], |m, a, o| m.explicit_sequence(a[0]).and_then(|items| sort(m, items, &o[0]))),
     TLC.cheap("Any", &[], |m, _, _| Ok(m.store.symbolic(Symbolic::Universe, &[]))),
-    TLC.pure("ToString", &[0], |m, a, _| Ok(m.store.string(&m.store.text(a[0])))),
+    TLC.pure("ToString", &[0], to_string),
     TLC.cheap("TLCEval", &[0], |_, a, _| Ok(a[0])),
     Module::definitions("TLCExt").impure("AssertEq", &[0, 0], assert_equal),
     EXTENSION.impure("AssertError", &[0, 0], assert_error).passing(Passing::ByName),
@@ -55,6 +57,17 @@ fn combine(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     } else {
         merge(m, [one, other], |_, first, _| Ok(first))
     }
+}
+
+fn to_string(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    if m.store.dialect == Dialect::Tlc {
+        return Ok(m.store.string(&m.store.text(a[0])));
+    }
+    let has_free_order = |part: ValueId| part.is_function() && !m.store.is_sequence(part) && m.store.len(part) > 1;
+    if m.store.any_part(a[0], &mut |part| part.is_set() || has_free_order(part)) {
+        m.notice(Difference::Printing);
+    }
+    Ok(m.store.string(&m.store.to_value(a[0]).to_string()))
 }
 
 /// Prints the values on one line, and returns `result`.

@@ -23,9 +23,12 @@ impl Code {
         Self::Function(Box::new(function))
     }
 
-    /// Returns code that runs `function`, and attributes its errors to `location` unless they have a location.
+    /// Returns code that runs `function`, and attributes its errors and differences to `location` unless they have one.
     pub(crate) fn at(location: Location, function: impl Fn(&mut Machine) -> Eval + Send + Sync + 'static) -> Self {
-        Self::new(move |m| function(m).map_err(|failed| m.locate(failed, location)))
+        Self::new(move |m| match function(m) {
+            Ok(value) if m.noticed.is_none() => Ok(value),
+            result => m.conclude(result, location),
+        })
     }
 
     /// Returns code that fails with `message`.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{Closure, Code, Eval, Failed, Frame, Machine, Pattern, NOW};
+use crate::difference::Difference;
 use crate::value::{Symbolic, ValueId};
 
 /// The index of the closure that [`Machine::add_update_closure`] adds.
@@ -109,7 +110,9 @@ impl Machine {
         }
         let function = self.explicit_function(function)?;
         let (shape, len) = (self.store.shape(function), self.store.len(function));
-        let Some(at) = self.store.key_position(shape, len, self.stack[from]) else { return Ok(function) };
+        let Some(at) = self.store.key_position(shape, len, self.stack[from]) else {
+            return self.except_outside(function, self.stack[from]);
+        };
         let old = self.store.item(function, at);
         let value = self.except(old, [from + 1, to], new).and_then(|value| self.force(value))?;
         if value == old {
@@ -119,6 +122,17 @@ impl Machine {
         self.stack.extend_from_slice(self.store.items(function));
         self.stack[start + at] = value;
         Ok(self.finish_function(shape, start))
+    }
+
+    /// Evaluates [`except`](Self::except) for a key outside the domain, on which the generated Rust fails.
+    #[cold]
+    fn except_outside(&mut self, function: ValueId, key: ValueId) -> Eval {
+        if self.is_strict {
+            let domain = self.domain(function)?;
+            self.contains(domain, key)?;
+            self.notice(Difference::OutsideDomain);
+        }
+        Ok(function)
     }
 
     /// Evaluates [`except`](Self::except) on a symbolic function. The result is symbolic too.

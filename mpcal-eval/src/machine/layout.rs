@@ -66,6 +66,9 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
+    /// The number of slots that a set of reads can distinguish. Splitting must not produce more.
+    pub(crate) const MAX_EXACT_SLOTS: usize = ReadSet::BITS / 2;
+
     /// Lays out `variables`. The state's variables come first, and each has an entry in `shapes`.
     pub(crate) fn new(variables: Vec<Arc<str>>, shapes: &[Shape]) -> Self {
         let count = variables.len();

@@ -2,6 +2,7 @@
 
 use super::sets::Operation;
 use super::{Eval, Machine};
+use crate::difference::Difference;
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -15,16 +16,51 @@ impl Machine {
         if self.store.position(set, element).is_some() {
             return Ok(true);
         }
-        match self.store.items(set).last() {
-            Some(last) if last.kind() != element.kind() => self.reject_beside(*last, element),
+        match *self.store.items(set) {
+            [first, ..] if self.store.dialect == Dialect::Rust => self.reject_in_rust(set, first, element),
+            [.., last] if last.kind() != element.kind() => self.reject_beside(last, element),
             _ => Ok(false),
         }
+    }
+
+    /// Returns `false`, or fails if the generated Rust cannot compare `element` with `first`, the first element of `set`.
+    fn reject_in_rust(&mut self, set: ValueId, first: ValueId, element: ValueId) -> Eval<bool> {
+        if first.kind() != element.kind() {
+            self.reject_beside(first, element)?;
+        } else if let Some((one, other)) =
+            self.is_strict.then(|| self.store.incomparable_parts(element, first)).flatten()
+        {
+            return Err(self.incomparable(one, other));
+        }
+        self.watch_absence(set, element);
+        Ok(false)
+    }
+
+    /// Evaluates `element \in set` for a set operator. The generated Rust never fails there if `set` is explicit.
+    #[inline]
+    pub(super) fn includes(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
+        if self.store.dialect == Dialect::Tlc || !set.is_set() {
+            return self.contains(set, element);
+        }
+        let is_member = self.store.position(set, element).is_some();
+        if !is_member {
+            self.watch_absence(set, element);
+        }
+        Ok(is_member)
+    }
+
+    /// Returns `false`, the result of searching a set of integers, strings or collections for a model value.
+    pub(crate) fn reject_model_value(&mut self, element: ValueId) -> bool {
+        if self.store.model_type(element).is_some() {
+            self.notice(Difference::TypedModelValue);
+        }
+        false
     }
 
     /// Returns `false`, or fails if TLC cannot compare `element` with `member`, an element of the set that is searched.
     #[cold]
     pub(crate) fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
-        if self.store.dialect == Dialect::Rust || self.store.are_comparable_kinds(member, element) {
+        if self.store.are_comparable_kinds(member, element) {
             return Ok(false);
         }
         Err(self.incomparable(element, member))
@@ -33,8 +69,8 @@ impl Machine {
     /// Returns `false` for an element of another kind than those of the symbolic set, or fails if TLC does.
     #[cold]
     fn reject(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
-        if self.store.dialect == Dialect::Rust || element.kind() == Kind::Model {
-            return Ok(false);
+        if element.kind() == Kind::Model {
+            return Ok(self.reject_model_value(element));
         }
         let (set, element) = (self.excerpt(set), self.excerpt(element));
         Err(self.fail(format!("cannot test whether {element} is in {set}: the elements are of another kind")))
@@ -127,7 +163,10 @@ impl Machine {
             _ => shape == ValueId::SEQUENCE,
         };
         if !has_domain {
-            return Ok(false);
+            // The generated Rust does not compare a record with a non-empty sequence.
+            let is_record_set = form == Symbolic::Product && first != ValueId::SEQUENCE;
+            let is_other_kind = form == Symbolic::Sequences || is_record_set && shape == ValueId::SEQUENCE && len > 0;
+            return if self.is_strict && is_other_kind { self.reject(set, function) } else { Ok(false) };
         }
         for at in 0..len {
             self.tick()?;
@@ -165,7 +204,7 @@ impl Machine {
             }
             _ => {}
         }
-        let compute = |m: &mut Self| m.any(one, |m, e| Ok(!m.contains(other, e)?)).map(|any| ValueId::boolean(!any));
+        let compute = |m: &mut Self| m.any(one, |m, e| Ok(!m.includes(other, e)?)).map(|any| ValueId::boolean(!any));
         let result = if self.store.reads_state(one) || self.store.reads_state(other) {
             compute(self)
         } else {

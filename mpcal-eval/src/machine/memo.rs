@@ -289,7 +289,8 @@ impl Machine {
     pub(crate) fn end(&mut self, site: &Site, lookup: Lookup, result: Option<u32>, is_action: bool) {
         let own = self.state.reads;
         self.state.reads = lookup.reads.union(own);
-        let Some(result) = result else { return };
+        // A hit would skip the differences from TLC that the callers have yet to record.
+        let Some(result) = result.filter(|_| self.withheld == 0) else { return };
         let work = self.work - lookup.work;
         let set = self.predict(site, lookup.hash, if is_action { own.on_side(NOW) } else { own });
         let key = self.key_hash(lookup.hash, &self.memo.key_sets[set]);

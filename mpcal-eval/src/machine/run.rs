@@ -1,6 +1,6 @@
 //! The options of a check, and the mutable state that all of its threads share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Instant;
@@ -8,6 +8,7 @@ use std::time::Instant;
 use mpcal_values::Value;
 use parking_lot::Mutex;
 
+use crate::difference::Difference;
 use crate::host::{Host, NoHost};
 use crate::spec::Location;
 use crate::value::{SharedStore, Store};
@@ -60,12 +61,14 @@ pub(crate) struct Run {
     pub(crate) cached: Mutex<BTreeMap<(usize, Value), Value>>,
     /// `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
     pub(crate) is_exiting: AtomicBool,
-    /// The terms whose value TLC may compute differently, each with the two values whose order decided the result.
-    pub(crate) order_dependent: Mutex<BTreeMap<Location, [String; 2]>>,
+    /// The terms for which TLC may have another result.
+    pub(crate) differences: Mutex<BTreeSet<(Location, Difference)>>,
+    /// The source ranges of the bundled modules.
+    libraries: Vec<Location>,
 }
 
 impl Run {
-    pub(crate) fn new(options: Options) -> Self {
+    pub(super) fn new(options: Options, libraries: Vec<Location>) -> Self {
         Self {
             host: options.host.clone().unwrap_or_else(|| Arc::new(NoHost)),
             options,
@@ -74,8 +77,13 @@ impl Run {
             registers: Mutex::default(),
             cached: Mutex::default(),
             is_exiting: AtomicBool::new(false),
-            order_dependent: Mutex::default(),
+            differences: Mutex::default(),
+            libraries,
         }
+    }
+
+    pub(crate) fn is_in_library(&self, location: Location) -> bool {
+        self.libraries.iter().any(|library| (library.start..library.end).contains(&location.start))
     }
 
     /// Returns the reason why evaluation must stop, if a limit has been reached.

@@ -21,6 +21,8 @@ pub(crate) enum Operation {
     Contains,
     Subset,
     Prefix,
+    Sortable,
+    Absent,
 }
 
 /// A direct-mapped cache for the results of binary operations on interned values.
@@ -45,8 +47,10 @@ impl Machine {
             return Ok(ValueId(*result));
         }
         let result = compute(self)?;
-        self.operations.0.resize(1 << CACHE_BITS, [0; 4]);
-        self.operations.0[at] = [operation as u32, one.0, other.0, result.0];
+        if self.noticed.is_none() {
+            self.operations.0.resize(1 << CACHE_BITS, [0; 4]);
+            self.operations.0[at] = [operation as u32, one.0, other.0, result.0];
+        }
         Ok(result)
     }
 
@@ -72,7 +76,8 @@ impl Machine {
             self.work += 2 * len as u64;
             self.stack.truncate(start + len);
         }
-        self.finish_sorted_set(start)
+        let set = self.finish_sorted_set(start);
+        self.watched_set(set)
     }
 
     /// Pops the items of the stack from `start` on, which are forced, distinct and ascending, and returns their set.
@@ -167,7 +172,8 @@ impl Machine {
             return large;
         }
         self.stack.extend_from_slice(rest);
-        self.finish_sorted_set(start)
+        let set = self.finish_sorted_set(start);
+        self.watched_set(set)
     }
 
     pub(crate) fn intersection(&mut self, one: ValueId, other: ValueId) -> Eval {
@@ -201,7 +207,7 @@ impl Machine {
             for at in 0..m.store.len(set) {
                 m.tick()?;
                 let element = m.store.item(set, at);
-                if m.contains(other, element)? == matches!(operation, Operation::Intersection) {
+                if m.includes(other, element)? == matches!(operation, Operation::Intersection) {
                     m.stack.push(element);
                 }
             }

@@ -39,7 +39,7 @@ impl ReadSet {
         self.0[register / 64 % 4] |= 1 << (register % 64);
     }
 
-    pub(super) fn contains(self, register: usize) -> bool {
+    pub(crate) fn contains(self, register: usize) -> bool {
         self.0[register / 64 % 4] >> (register % 64) & 1 != 0
     }
 
@@ -182,6 +182,14 @@ impl Registers {
         }
     }
 
+    /// Makes the written slots of the next state part of the current state.
+    pub(crate) fn commit(&mut self) {
+        while let Some(slot) = self.trail.pop().map(|slot| slot as usize) {
+            self.is_written[slot] = false;
+            self.load(slot, self.values[2 * slot + NEXT]);
+        }
+    }
+
     /// Undoes every assignment.
     #[inline(always)]
     pub(crate) fn rewind(&mut self) {
@@ -235,6 +243,7 @@ impl Machine {
 
     #[cold]
     pub(crate) fn unassigned(&mut self, variable: usize) -> Failed {
+        self.state.reads.insert(2 * variable + self.state.side);
         let name = self.state.layout.variables[variable].clone();
         let has_current =
             self.state.values[2 * self.state.layout.nodes[variable].slots.start as usize] != ValueId::NONE;

@@ -8,11 +8,8 @@ use std::sync::Arc;
 
 use super::digests::Permutations;
 use crate::compile::Action;
-use crate::machine::{Layout, Machine, ReadSet, Registers, Shape, NEXT, NOW};
+use crate::machine::{Layout, Machine, Registers, Shape, NEXT, NOW};
 use crate::value::{Store, ValueId};
-
-/// The largest number of slots that splitting may produce. A set of reads distinguishes exactly this many.
-const MAX_SLOTS: usize = ReadSet::BITS / 2;
 
 /// The deepest level to which a variable is split.
 const MAX_DEPTH: usize = 3;
@@ -43,7 +40,7 @@ pub(super) fn choose_layout(machine: &mut Machine, initial: &Action, depths: &[u
         deeper.sort_by_key(|(_, shape)| shape.slot_count());
         for (variable, shape) in deeper {
             let count = slot_count - added(&shapes[variable]) + added(&shape);
-            if count <= MAX_SLOTS {
+            if count <= Layout::MAX_EXACT_SLOTS {
                 (slot_count, shapes[variable]) = (count, shape);
             }
         }
@@ -54,7 +51,7 @@ pub(super) fn choose_layout(machine: &mut Machine, initial: &Action, depths: &[u
 
 /// Returns the shape that splits `value` down to `depth`, as far as every permutation maps that shape to itself.
 fn shape_of(store: &Store, value: ValueId, depth: usize, permutations: &Permutations) -> Shape {
-    if depth == 0 || !value.is_function() || store.len(value) == 0 || store.len(value) > MAX_SLOTS {
+    if depth == 0 || !value.is_function() || store.len(value) == 0 || store.len(value) > Layout::MAX_EXACT_SLOTS {
         return Shape::Slot;
     }
     let shape = store.shape(value);

@@ -17,7 +17,7 @@ impl Store {
         if one.tag() == INTEGER && other.tag() == INTEGER {
             return one.0.cmp(&other.0);
         }
-        match self.first_difference(one, other) {
+        match self.first_difference(one, other, self.dialect) {
             Err(order) => order,
             Ok((one, other)) => match (one.kind(), other.kind()) {
                 (Kind::Integer, Kind::Integer) => self.as_integer(one).cmp(&self.as_integer(other)),
@@ -32,13 +32,14 @@ impl Store {
     /// Returns the innermost pair of unequal parts that decides the order of two forced values. Returns `Err` with the
     /// order if the values are equal, or if the sizes of two collections decide it.
     #[inline]
-    pub(crate) fn first_difference(
+    fn first_difference(
         &self,
         mut one: ValueId,
         mut other: ValueId,
+        order: Dialect,
     ) -> Result<(ValueId, ValueId), Ordering> {
         while one != other {
-            if one.tag() != other.tag() || !(one.is_set() || one.is_function()) {
+            if one.tag() != other.tag() || !one.is_collection() {
                 return Ok((one, other));
             }
             let (left, right) = (self.items(one), self.items(other));
@@ -48,7 +49,7 @@ impl Store {
             (one, other) = if self.shape(one) == self.shape(other) {
                 left.iter().copied().zip(right.iter().copied()).find(|(a, b)| a != b).ok_or(Ordering::Equal)?
             } else {
-                self.first_different_entry(one, other)
+                self.first_different_entry(one, other, order)
             };
         }
         Err(Ordering::Equal)
@@ -56,18 +57,19 @@ impl Store {
 
     /// Returns the pair of keys or values that orders two functions with different domains of the same size. TLC
     /// compares all keys first, and the generated Rust compares entry by entry.
-    fn first_different_entry(&self, one: ValueId, other: ValueId) -> (ValueId, ValueId) {
+    fn first_different_entry(&self, one: ValueId, other: ValueId, order: Dialect) -> (ValueId, ValueId) {
         let entries = (0..self.len(one)).flat_map(|at| {
-            let values = (self.dialect == Dialect::Rust).then(|| (self.item(one, at), self.item(other, at)));
+            let values = (order == Dialect::Rust).then(|| (self.item(one, at), self.item(other, at)));
             [Some((self.key(self.shape(one), at), self.key(self.shape(other), at))), values]
         });
         entries.flatten().find(|(a, b)| a != b).expect("different shapes have different keys")
     }
 
-    /// Returns `true` if TLC can compare the two forced values, looking only at their kinds.
+    /// Returns `true` if the dialect can compare the two forced values, looking only at their kinds.
     #[inline]
     pub(crate) fn are_comparable_kinds(&self, one: ValueId, other: ValueId) -> bool {
         match (one.kind(), other.kind()) {
+            (Kind::Model, _) | (_, Kind::Model) if self.dialect == Dialect::Rust => true,
             (Kind::Model, Kind::Model) => match (self.model_type(one), self.model_type(other)) {
                 (Some(a), Some(b)) => a == b,
                 _ => true,
@@ -78,19 +80,10 @@ impl Store {
         }
     }
 
-    /// Returns the type of a typed model value, which is the `T` in `T_name`.
-    #[inline]
-    fn model_type(&self, value: ValueId) -> Option<u8> {
-        if !self.names.has_typed_model_values() || self.dialect == Dialect::Rust {
-            return None;
-        }
-        super::names::model_type(self.name(value))
-    }
-
     /// Returns the pair of parts that TLC would refuse to compare while it compares two forced values.
     #[inline]
     pub(crate) fn incomparable_parts(&self, one: ValueId, other: ValueId) -> Option<(ValueId, ValueId)> {
-        self.first_difference(one, other).ok().filter(|(a, b)| !self.are_comparable_kinds(*a, *b))
+        self.first_difference(one, other, Dialect::Tlc).ok().filter(|(a, b)| !self.are_comparable_kinds(*a, *b))
     }
 
     /// Returns the position of the forced value `element` in an explicit set.

@@ -21,7 +21,7 @@ fn generated_code_warns_where_the_interpreter_does() {
             "ToString(1..count)",
             r#"{count, "none"}"#,
             "count * count * count * count",
-            "Head(queue) = 1",
+            "Head(queue)",
         ];
         assert_eq!(snippets, expected);
     }

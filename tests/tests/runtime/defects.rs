@@ -357,5 +357,5 @@ async fn endless_recursion_is_an_error() {
     let error = mpcal_build::Config::new()
         .explore(model, &std::collections::HashMap::new(), 10)
         .expect_err("the recursion is unbounded");
-    assert!(error.to_string().contains("2000 deep"), "{error}");
+    assert!(error.to_string().contains("the recursion is too deep"), "{error}");
 }

@@ -11,19 +11,17 @@ use super::Verify;
 use crate::cli::files::print;
 use crate::cli::{graph, itf, limits, replay, report, Exit, MessageFormat};
 
-/// Prints the report, writes the files that `flags` ask for, and returns the exit status. `engine_flag` is the flag,
-/// with a leading space, that a run must add to resume from this run's checkpoint.
+/// Prints the report, writes the files that `flags` ask for, and returns the exit status.
 pub(super) fn deliver(
     flags: &Verify,
     findings: &Findings,
     sources: &Sources,
     search: &SearchOptions,
-    engine_flag: &str,
     format: MessageFormat,
 ) -> Exit {
     let found = &findings.report;
     report::show(sources, &findings.warnings, format);
-    let advice = resume_advice(found, search, engine_flag).unwrap_or_default();
+    let advice = resume_advice(found, search).unwrap_or_default();
     if format == MessageFormat::Json && flags.checkpoint.is_none() && !advice.is_empty() {
         report::note(format, advice.trim_end());
     }
@@ -90,7 +88,7 @@ fn coverage(flags: &Verify, report: &Report) -> String {
 }
 
 /// Returns the line that tells the user how to resume, if the search has stopped and saved a checkpoint.
-fn resume_advice(report: &Report, search: &SearchOptions, engine_flag: &str) -> Option<String> {
+fn resume_advice(report: &Report, search: &SearchOptions) -> Option<String> {
     let (file, flags) = match &search.keep {
         Some(keep) => (keep.file.clone(), String::new()),
         None => {
@@ -101,5 +99,5 @@ fn resume_advice(report: &Report, search: &SearchOptions, engine_flag: &str) -> 
     };
     let is_saved = report.incomplete && report.unkept.is_none() && file.exists();
     let file = file.display();
-    is_saved.then(|| format!("saved a checkpoint to {file}; add `{flags}--resume{engine_flag}` to continue from it\n"))
+    is_saved.then(|| format!("saved a checkpoint to {file}; add `{flags}--resume` to continue from it\n"))
 }

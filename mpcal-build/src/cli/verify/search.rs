@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use mpcal_check::{Error, Failure, Interpreted, Progress, SetupError, Specification, SpecificationOptions, Verdict};
+use mpcal_check::{Error, Failure, Progress, SetupError, Specification, SpecificationOptions, Verdict};
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
@@ -12,7 +12,7 @@ use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
-use crate::cli::route::{self, Refusal};
+use crate::cli::route::{self, Engine, Refusal};
 use crate::cli::{graph, limits, report, Exit, MessageFormat};
 use crate::Config;
 
@@ -39,7 +39,7 @@ impl<'r> Run<'r> {
             let counts = counts.clone();
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
-                // A violation must be reported, however late. Its failure may yet turn out to be a refusal.
+                // A violation must be reported, however late.
                 while mpcal_check::has_found_violation() {
                     std::thread::sleep(OVERTIME);
                 }
@@ -57,27 +57,27 @@ impl<'r> Run<'r> {
     }
 
     /// Checks an MPCal model with the archetype engine. The steps are executed by `linked` if it is given.
-    pub(super) fn archetypes(&self, compilation: &Compilation, linked: Option<&Linked>) -> Result<Exit, Refusal> {
+    pub(super) fn archetypes(
+        &self,
+        compilation: &Compilation,
+        engine: Engine,
+        linked: Option<&Linked>,
+    ) -> Result<Exit, Refusal> {
         let flags = self.flags;
-        let fail = |message: String| Refusal::of_error(&message).map_or_else(|| Ok(self.model_error(&message)), Err);
         let code = linked.map(|linked| (linked.code)().map(|code| code.with_text(linked.rust))).transpose();
-        let code = code.map_err(|error| error.to_string());
-        let system = match code.and_then(|code| Interpreted::with_warnings(compilation, code)) {
-            // `--test` and `--itf` need the real states, so they disable the configuration's `ALIAS`.
-            Ok(system) => system.alias(flags.test.is_none() && flags.itf.is_none()).count_branches(flags.branches),
-            Err(message) => return fail(message),
-        };
+        let system =
+            match code.map_or_else(|error| Ok(Err(error.to_string())), |code| engine.interpreted(compilation, code))? {
+                // `--test` and `--itf` need the real states, so they disable the configuration's `ALIAS`.
+                Ok(system) => system.alias(flags.test.is_none() && flags.itf.is_none()).count_branches(flags.branches),
+                Err(message) => return Ok(self.model_error(&message)),
+            };
         let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
         let found = system.check(&search, &|progress| self.on_progress(progress));
         progress::end();
         let found = match found {
             Ok(found) => found,
-            Err(Error::Evaluation(error)) => return fail(error.to_string()),
             Err(error) => return Ok(self.search_error(&error)),
         };
-        if let Verdict::Violated(Some(failure), _) = &found.verdict {
-            Refusal::of_failure(failure).map_or(Ok(()), Err)?;
-        }
         self.finish();
         let mut findings = Findings::new(found, &system.property_names(), system.properties());
         let skipped = system.skipped_assumptions().iter();
@@ -86,7 +86,7 @@ impl<'r> Run<'r> {
         findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
-        Ok(output::deliver(flags, &findings, compilation.sources(), &search, "", self.format))
+        Ok(output::deliver(flags, &findings, compilation.sources(), &search, self.format))
     }
 
     /// Checks a specification with the plain engine. `refusal` is the archetype engine's limit that caused the
@@ -94,13 +94,9 @@ impl<'r> Run<'r> {
     pub(super) fn plain(&self, compilation: &SpecCompilation, refusal: Option<&Refusal>) -> Exit {
         let flags = self.flags;
         let mut search = flags.search_options(compilation.check_deadlock());
-        let has_searched = refusal.is_some_and(|refusal| refusal.has_searched);
-        // Any checkpoint is the archetype engine's, and this search replaces it.
-        search.keep.iter_mut().for_each(|keep| keep.resume &= !has_searched);
-        let engine_flag = if has_searched { " --as-tla" } else { "" };
         let deliver = |findings: &Findings, search: &_| {
             self.finish();
-            output::deliver(flags, findings, compilation.sources(), search, engine_flag, self.format)
+            output::deliver(flags, findings, compilation.sources(), search, self.format)
         };
         let mut options = SpecificationOptions::default();
         options.seed = flags.seed;

@@ -135,7 +135,7 @@ impl<'a> Resolver<'a, '_> {
         {
             if let Some(one) = self.scoped_override(d) {
                 self.out.push(
-                    Diagnostic::error("configuration", at, format!("`{name}` is both checked and overridden"))
+                    Diagnostic::error("ignored-override", at, format!("`{name}` is both checked and overridden"))
                         .because("TLC would check the original definition")
                         .and(one.span, "it is overridden here")
                         .help("remove `[Module]` from the override, or name the replacement here"),

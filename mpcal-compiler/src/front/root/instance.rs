@@ -63,7 +63,11 @@ pub(super) fn substitute(
     let lists = model.iter().filter_map(|unit| if let Unit::Constants(list) = unit { Some(list) } else { None });
     let arities: HashMap<_, _> = lists.flatten().map(|(name, arity)| (name.text, *arity)).collect();
     for name in defined(model).filter(|name| is_configured(configuration, name.text)) {
-        refuse(name.span, "the configuration overrides this, which TLC would ignore inside the instance", out);
+        out.push(
+            Diagnostic::error("ignored-override", name.span, "this instance of the model is not supported")
+                .because("the configuration overrides this, which TLC would ignore inside the instance")
+                .help("remove the override from the configuration"),
+        );
     }
     for name in defined(&module.units).filter(|name| &*name.text == "defaultInitValue") {
         refuse(name.span, "this has to stay a model value", out);

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use mpcal_eval::spec::{Binder, Builtin, Definition, LocalId, Parameter, Term, TermKind, Update};
+use mpcal_eval::spec::{Binder, Builtin, ChoiceOrder, Definition, LocalId, Parameter, Term, TermKind, Update};
 use mpcal_values::Value;
 
 use super::modules::{differs_from_declaration, never_defined, Resolver};
@@ -75,7 +75,9 @@ impl Resolver<'_> {
             ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
             ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),
             ExprKind::Filter(binding, body) => TermKind::Filter(self.binder(binding, e.span), self.boxed(body)),
-            ExprKind::Choose(binding, body) => TermKind::Choose(self.binder(binding, e.span), self.boxed(body)),
+            ExprKind::Choose(binding, body) => {
+                TermKind::Choose(self.binder(binding, e.span), self.boxed(body), ChoiceOrder::Sorted)
+            }
             ExprKind::Map(body, bindings) => TermKind::Map(self.binders(bindings, e.span), self.boxed(body)),
             ExprKind::Function(bindings, body) => TermKind::Function(self.binders(bindings, e.span), self.boxed(body)),
             ExprKind::Quantified(Quantifier::ForAll, bindings, body) => {

@@ -208,8 +208,8 @@ impl<'p> Instantiator<'p> {
             TermKind::Function(binders, body) => {
                 TermKind::Function(self.binders(binders, context), self.boxed(body, context))
             }
-            TermKind::Choose(binder, body) => {
-                TermKind::Choose(Box::new(self.binder(binder, context)), self.boxed(body, context))
+            TermKind::Choose(binder, body, order) => {
+                TermKind::Choose(Box::new(self.binder(binder, context)), self.boxed(body, context), *order)
             }
             TermKind::Filter(binder, body) => {
                 TermKind::Filter(Box::new(self.binder(binder, context)), self.boxed(body, context))

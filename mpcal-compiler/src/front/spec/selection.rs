@@ -198,7 +198,7 @@ pub(super) fn binders(term: &Term) -> Option<(&[Binder], &Term)> {
         | TermKind::Exists(all, body)
         | TermKind::Map(all, body)
         | TermKind::Function(all, body) => Some((all, body)),
-        TermKind::Choose(one, body) | TermKind::Filter(one, body) => Some((std::slice::from_ref(&**one), body)),
+        TermKind::Choose(one, body, _) | TermKind::Filter(one, body) => Some((std::slice::from_ref(&**one), body)),
         _ => None,
     }
 }

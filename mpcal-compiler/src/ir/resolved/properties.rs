@@ -191,7 +191,27 @@ pub enum Formula {
     Steps(Expr, Option<Expr>),
 }
 
+#[cfg(feature = "interpret")]
+impl Clause {
+    /// Returns the expressions of the formula and of its bindings.
+    pub(crate) fn exprs(&self) -> impl Iterator<Item = &Expr> {
+        let given = self.given.iter().map(|given| match given {
+            ClauseBinding::Each(binding) => &*binding.set,
+            ClauseBinding::Is(_, e) => e,
+        });
+        let subscript = if let Formula::Steps(_, subscript) = &self.formula { subscript.as_ref() } else { None };
+        given.chain([self.formula.head()]).chain(subscript)
+    }
+}
+
 impl Formula {
+    /// Returns the predicate `P` or the action `A`.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn head(&self) -> &Expr {
+        let (Self::Initially(e) | Self::Always(e) | Self::Steps(e, _)) = self;
+        e
+    }
+
     /// Returns mutable references to the expressions of this formula.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
         match self {

@@ -1,31 +1,38 @@
-//! The known differences between the interpreter and TLC, and the warning for each.
+//! The known differences between the generated Rust and TLC, which evaluation in [`Dialect::Rust`] detects.
+//!
+//! [`Dialect::Rust`]: crate::spec::Dialect::Rust
 
-use crate::base::diagnostic::Diagnostic;
-use crate::base::source::Span;
-
-/// A kind of evaluation for which TLC may compute a different value than the interpreter, or report an error.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Difference {
+/// A kind of evaluation for which TLC may compute another value than the generated Rust, or report an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Difference {
+    /// The result of a `CHOOSE` or a fold depends on the order of names.
     ChooseOrder,
+    /// A guard has a true alternative, and a later one that cannot be evaluated.
     FailingAlternative,
+    /// Two values of different kinds are compared, or are in one set.
     Incomparable,
+    /// A typed model value is compared with a value of another type.
     TypedModelValue,
+    /// `ToString` is applied to a value that has no canonical text in TLC.
     Printing,
+    /// The characters of a non-ASCII string are counted.
     NonAsciiString,
+    /// An integer does not fit in 32 bits.
     LargeInteger,
+    /// A function is updated outside its domain.
     OutsideDomain,
+    /// `shiftR` has a negative operand, or shifts by more than 31 bits.
     Shift,
+    /// An unused argument of a community operator cannot be evaluated.
     UnusedFailure,
+    /// TLC replaces the user's definition of an operator by a Java implementation.
     JavaOverride,
-    /// A placeholder for unknown differences from TLC. It is reported when a search resumes from a checkpoint that does
-    /// not record the differences found earlier.
-    Unrecorded,
 }
 
 impl Difference {
-    /// The name of each kind of difference from TLC. The checker saves its warnings under these names when it writes a
-    /// checkpoint, so that a resumed search can restore them.
-    pub(super) const NAMES: [(Self, &'static str); 12] = [
+    /// Every difference, with the name under which a checkpoint stores it.
+    pub const NAMES: &[(Self, &str)] = &[
         (Self::ChooseOrder, "choose-order"),
         (Self::FailingAlternative, "failing-alternative"),
         (Self::Incomparable, "incomparable"),
@@ -37,12 +44,12 @@ impl Difference {
         (Self::Shift, "shift"),
         (Self::UnusedFailure, "unused-failure"),
         (Self::JavaOverride, "java-override"),
-        (Self::Unrecorded, "unrecorded"),
     ];
 
-    /// Returns the warning for this difference at `span`.
-    pub(super) fn warning(self, span: Span) -> Diagnostic {
-        let (message, because, help) = match self {
+    /// Returns the texts of a warning: the message, its reason and the advice.
+    #[must_use]
+    pub fn texts(self) -> (&'static str, &'static str, &'static str) {
+        match self {
             Self::ChooseOrder => (
                 "TLC may choose or fold elements in a different order",
                 "the search found several candidates whose order in TLC is not determined by their values",
@@ -98,13 +105,6 @@ impl Difference {
                 "the search used the definition in your copy of the module",
                 "remove the copy: the built-in module of this name follows the Java implementation",
             ),
-            Self::Unrecorded => (
-                "the search before the checkpoint may have found differences from TLC",
-                "there is no record of the warnings for this model beside the checkpoint",
-                "search again without `--resume` to get all warnings",
-            ),
-        };
-        let code = if self == Self::ChooseOrder { "choose-order" } else { "tlc-difference" };
-        Diagnostic::warning(code, span, message).because(because).help(help)
+        }
     }
 }

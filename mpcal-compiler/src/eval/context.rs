@@ -1,0 +1,272 @@
+//! [`EvalContext`], the state of a running critical section, and the evaluation of expressions in it.
+//!
+//! Variables hold dynamic values, which are bound to an expression's [inputs](Input) before each evaluation. As in TLC, a
+//! bound name or an input that cannot be evaluated causes an error only if it is used.
+
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
+
+use mpcal_eval::embedded::{Handle, Session};
+use mpcal_eval::spec::LocalId;
+use mpcal_eval::{Difference, Error};
+use mpcal_values::operators as rt;
+use mpcal_values::Value;
+
+use super::branches::Branch;
+use super::fault::{location, Eval, Fault};
+use super::inputs::Input;
+use super::lower::parameter;
+use super::program::{Process, Program, VariableLocation};
+use super::section::Transition;
+use super::step_matching::StepMatcher;
+use crate::base::source::Span;
+use crate::ir::resolved::{BoundId, Expr, VariableId};
+
+/// The variable and the value that `$variable` and `$value` refer to while a mapping macro is executing.
+#[derive(Clone)]
+pub(super) struct MappingContext {
+    pub(super) variable: VariableId,
+    pub(super) indices: Vec<Value>,
+    pub(super) value: Option<Value>,
+}
+
+/// The interpreter's working state while it executes a critical section or an initializer.
+pub(super) struct EvalContext<'r> {
+    pub(super) program: &'r Program,
+    globals: Vec<Value>,
+    process: Process,
+    /// `true` if the current execution path has modified the local state of the process.
+    process_changed: bool,
+    /// The choices that select which execution path of the critical section to run. Entry `n` is the index of the
+    /// alternative to take at the `n`-th `either` or `with`. Choices beyond the list take their first alternative.
+    pub(super) plan: Vec<usize>,
+    /// The sets that the `with` statements of the latest execution path chose from, with their sizes, cached for the next
+    /// path. Entry `n` belongs to the path's `n`-th nondeterministic choice.
+    pub(super) options: Vec<Option<(Handle, usize)>>,
+    /// The nondeterministic choices made so far on this execution path, as pairs (chosen index, number of options).
+    pub(super) trace: Vec<(usize, usize)>,
+    /// The evaluator, which holds the names that `with` and reads have bound. It is started on first use.
+    session: OnceCell<RefCell<Session<'r>>>,
+    /// The errors from mapping macros that wait in bound names, with the call sites that the evaluator does not keep.
+    deferred: Vec<Fault>,
+    pub(super) mapped: Option<MappingContext>,
+    /// The value that the executing mapping macro passed to `yield`, or the error from evaluating that value.
+    pub(super) yielded: Option<Eval<Value>>,
+    /// One flag for each global variable that the evaluation has read or written.
+    touched: Vec<Cell<bool>>,
+    /// The branches that the current path has taken, or `None` if branches are not collected.
+    pub(super) branches: Option<Vec<Branch>>,
+    /// The matcher that checks execution paths against a logged step's reads and writes. Only trace validation sets it.
+    pub(super) matcher: Option<StepMatcher<'r>>,
+    /// A bound name and a value, which force the `with` statement that binds this name to try only this value. Only
+    /// trace validation sets it.
+    pub(super) forced_choice: Option<(BoundId, Value)>,
+    /// The global variables that the current path has assigned, with their values from before the step.
+    old_values: Vec<(u16, Value)>,
+    /// The values that global variables had when the step under trace validation began, as (variable index, value).
+    ///
+    /// Trace validation replays the accesses of a step one at a time, but operators must still see the values from
+    /// before the whole step. Each execution path therefore starts with a copy of this list in `old_values`. In any
+    /// other evaluation, the list is empty.
+    pub(super) step_start_values: Vec<(u16, Value)>,
+    /// The source locations at which execution paths blocked, or `None` if these locations are not collected.
+    pub(super) blocked_at: Option<Vec<Span>>,
+}
+
+/// Returns the part `whole[i][j]…` for these indices.
+pub(super) fn part<'v>(whole: &'v Value, indices: &[Value]) -> Eval<&'v Value> {
+    indices.iter().try_fold(whole, rt::value_at).map_err(Fault::of_runtime)
+}
+
+fn deferred(fault: Fault) -> Error {
+    Error::new(fault.message, fault.at.map(location))
+}
+
+impl<'r> EvalContext<'r> {
+    /// Creates a context for executing a critical section of a process, with the given values of the global variables.
+    pub(super) fn new(program: &'r Program, globals: Vec<Value>, process: Process) -> Self {
+        Self {
+            program,
+            touched: vec![Cell::new(false); globals.len()],
+            globals,
+            process,
+            process_changed: false,
+            branches: None,
+            plan: Vec::new(),
+            options: Vec::new(),
+            trace: Vec::new(),
+            session: OnceCell::new(),
+            deferred: Vec::new(),
+            mapped: None,
+            yielded: None,
+            matcher: None,
+            forced_choice: None,
+            old_values: Vec::new(),
+            step_start_values: Vec::new(),
+            blocked_at: None,
+        }
+    }
+
+    /// Returns the current values of the global variables.
+    pub(super) fn globals(&self) -> &[Value] {
+        &self.globals
+    }
+
+    /// Undoes the changes of the current path, so that the next path starts from the same state.
+    pub(super) fn reset(&mut self, globals: &[Value], process: &Process) {
+        for (at, _) in self.old_values.iter().chain(&self.step_start_values) {
+            self.globals[*at as usize].clone_from(&globals[*at as usize]);
+        }
+        if std::mem::take(&mut self.process_changed) {
+            self.process.clone_from(process);
+        }
+        self.trace.clear();
+        self.deferred.clear();
+        self.old_values.clone_from(&self.step_start_values);
+        (self.mapped, self.yielded) = (None, None);
+        self.matcher.iter_mut().for_each(StepMatcher::reset);
+    }
+
+    /// Returns the sorted indices of the global variables that this evaluation has read or written on any execution
+    /// path.
+    pub(super) fn touched(&self) -> Vec<u16> {
+        (0..).zip(&self.touched).filter(|(_, touched)| touched.get()).map(|(at, _)| at).collect()
+    }
+
+    /// Returns the effect of the current execution path: the assigned global variables and the new process state.
+    pub(super) fn transition(&self) -> Transition {
+        let globals = self.old_values.iter().map(|(at, _)| (*at, self.globals[*at as usize].clone())).collect();
+        Transition { globals, process: self.process.clone() }
+    }
+
+    pub(super) fn process(&self) -> &Process {
+        &self.process
+    }
+
+    pub(super) fn process_mut(&mut self) -> &mut Process {
+        self.process_changed = true;
+        &mut self.process
+    }
+
+    /// Returns the current value of a global or local variable.
+    pub(super) fn variable(&self, id: VariableId) -> Eval<&Value> {
+        if let VariableLocation::Global(at) = self.program.location(id) {
+            let value = self.globals.get(at as usize).ok_or("a global variable is used before it is initialized")?;
+            self.touched[at as usize].set(true);
+            return Ok(value);
+        }
+        let frame = self.process.stack.last().and_then(|frame| frame.locals.get(&id));
+        let found = frame.or_else(|| self.process.locals.get(&id));
+        found.ok_or_else(|| format!("variable {} is not in scope", self.program.model.variable(id).name).into())
+    }
+
+    /// Assigns `value` to the global variable with index `at`. The first assignment on an execution path also saves the
+    /// variable's old value.
+    pub(super) fn set_global(&mut self, at: u16, value: Value) {
+        self.touched[at as usize].set(true);
+        let previous = std::mem::replace(&mut self.globals[at as usize], value);
+        if self.old_values.iter().all(|(changed, _)| *changed != at) {
+            self.old_values.push((at, previous));
+        }
+    }
+
+    /// Returns the value of an input. As in TLC, an expression that mentions a global variable sees its value from
+    /// before the current step.
+    fn input(&self, input: Input) -> Eval<&Value> {
+        match input {
+            Input::SelfId => Ok(&self.process.id),
+            Input::MappedVariable => {
+                let mapped = self.mapped.as_ref().ok_or("`$variable` is used outside a mapping macro")?;
+                part(self.variable(mapped.variable)?, &mapped.indices)
+            }
+            Input::MappedValue => {
+                let value = self.mapped.as_ref().and_then(|mapped| mapped.value.as_ref());
+                value.ok_or_else(|| "`$value` is used outside a `write` body".into())
+            }
+            Input::Variable(id) => {
+                let old = match self.program.location(id) {
+                    VariableLocation::Global(at) => self.old_values.iter().find(|(changed, _)| *changed == at),
+                    VariableLocation::Local | VariableLocation::Observed(_) => None,
+                };
+                old.map_or_else(|| self.variable(id), |(_, before)| Ok(before))
+            }
+        }
+    }
+
+    pub(super) fn session(&self) -> RefMut<'_, Session<'r>> {
+        self.session.get_or_init(|| RefCell::new(self.program.code().expressions.session())).borrow_mut()
+    }
+
+    /// Binds a name for the rest of the execution path. An error is reported where the name is used.
+    pub(super) fn bind(&mut self, id: BoundId, value: Eval<Handle>) {
+        self.deferred.extend(value.as_ref().err().filter(|fault| fault.used_at.is_some()).cloned());
+        self.session().bind(LocalId(id.0), value.map_err(deferred));
+    }
+
+    /// Evaluates an outermost expression of the program, and returns the result of `finish` for its value.
+    #[inline]
+    pub(super) fn evaluate<T>(
+        &self,
+        e: &Expr,
+        finish: impl FnOnce(&mut Session<'r>, Handle) -> Result<T, Error>,
+    ) -> Eval<T> {
+        let (index, mut session) = (self.bind_inputs(e), self.session());
+        session.evaluate(index).and_then(|value| finish(&mut session, value)).map_err(|error| self.fault(error, e.span))
+    }
+
+    /// Binds the inputs of `e`, and returns the index of its code.
+    fn bind_inputs(&self, e: &Expr) -> usize {
+        let (entry, mut session) = (self.program.code().entry(e), self.session());
+        for input in &entry.inputs {
+            let value = self.input(*input).map(|value| session.import(value));
+            session.bind(parameter(&self.program.model, *input), value.map_err(deferred));
+        }
+        entry.index
+    }
+
+    #[cold]
+    fn fault(&self, error: Error, span: Span) -> Fault {
+        let fault = Fault::of_evaluator(error).or_at(span);
+        let is_same = |own: &&Fault| own.message == fault.message && own.at.is_none_or(|at| Some(at) == fault.at);
+        Fault { used_at: self.deferred.iter().rfind(is_same).and_then(|own| own.used_at), ..fault }
+    }
+
+    pub(super) fn eval(&self, e: &Expr) -> Eval<Value> {
+        self.evaluate(e, Session::export)
+    }
+
+    pub(super) fn truth(&self, e: &Expr) -> Eval<bool> {
+        self.evaluate(e, Session::truth)
+    }
+
+    pub(super) fn elements(&self, set: &Expr) -> Eval<Vec<Value>> {
+        self.evaluate(set, |session, set| {
+            let (set, len) = session.enumerate(set)?;
+            let element = |at| {
+                let element = session.element(set, at);
+                session.export(element)
+            };
+            (0..len).map(element).collect()
+        })
+    }
+
+    /// Returns the first element of a set, and an upper bound on its size.
+    pub(super) fn sample(&self, set: &Expr) -> Eval<(Option<Value>, u64)> {
+        self.evaluate(set, |session, set| {
+            let (first, size) = session.sample(set)?;
+            Ok((first.map(|first| session.export(first)).transpose()?, size))
+        })
+    }
+
+    /// Returns `old` with the value `new` at `path`. As in TLC, a path outside the domain changes nothing.
+    pub(super) fn update(&self, span: Span, old: &Value, path: &[Value], new: Value) -> Eval<Value> {
+        let Some((first, rest)) = path.split_first() else { return Ok(new) };
+        let mut changed = old.clone();
+        if rt::in_domain(first, old).map_err(Fault::of_runtime)? {
+            let inner = rt::value_index_mut(&mut changed, first).map_err(Fault::of_runtime)?;
+            *inner = self.update(span, inner, rest, new)?;
+        } else {
+            self.program.record_difference(span, Difference::OutsideDomain);
+        }
+        Ok(changed)
+    }
+}

@@ -1,0 +1,91 @@
+//! The inputs of expressions and operators: the parts of a running process that they mention.
+
+use std::collections::BTreeSet;
+
+use crate::ir::resolved::{Expr, ExprKind, Model, OperatorId, VariableId};
+
+/// A value that an expression takes from the process that evaluates it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Input {
+    SelfId,
+    MappedVariable,
+    MappedValue,
+    Variable(VariableId),
+}
+
+impl Input {
+    pub(super) fn of(e: &Expr) -> Option<Self> {
+        match e.kind {
+            ExprKind::SelfId => Some(Self::SelfId),
+            ExprKind::MappedVariable => Some(Self::MappedVariable),
+            ExprKind::MappedValue => Some(Self::MappedValue),
+            ExprKind::Variable(id) => Some(Self::Variable(id)),
+            _ => None,
+        }
+    }
+
+    /// Returns the input's position among all inputs of a model.
+    pub(super) fn index(self) -> u32 {
+        match self {
+            Self::SelfId => 0,
+            Self::MappedVariable => 1,
+            Self::MappedValue => 2,
+            Self::Variable(id) => 3 + id.0,
+        }
+    }
+}
+
+/// Returns the operator that `e` itself calls or passes on, after the configuration's overrides.
+pub(super) fn callee(model: &Model, e: &Expr) -> Option<OperatorId> {
+    match e.kind {
+        ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => Some(id),
+        ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => model.constants[id.index()].replaced,
+        _ => None,
+    }
+}
+
+/// The facts that a function finds in the expressions of a model, including those in the operators that they use.
+pub(super) struct Transitive<'m, T, F> {
+    model: &'m Model,
+    find: F,
+    /// The facts about each operator.
+    operators: Vec<BTreeSet<T>>,
+}
+
+impl<'m, T: Copy + Ord, F: Fn(&Expr) -> Option<T>> Transitive<'m, T, F> {
+    /// Applies `find` to every node of every operator, and propagates the results from callees to callers.
+    pub(super) fn new(model: &'m Model, find: F) -> Self {
+        let count = model.operators.len();
+        let (mut operators, mut callers) = (vec![BTreeSet::new(); count], vec![BTreeSet::new(); count]);
+        for (at, operator) in model.operators.iter().enumerate() {
+            operator.body.any(&mut |e| {
+                operators[at].extend(find(e));
+                callee(model, e).into_iter().for_each(|id| _ = callers[id.index()].insert(at));
+                false
+            });
+        }
+        let facts = operators.iter().enumerate().flat_map(|(at, facts)| facts.iter().map(move |fact| (at, *fact)));
+        let mut pending: Vec<_> = facts.collect();
+        while let Some((at, fact)) = pending.pop() {
+            pending.extend(callers[at].iter().filter(|caller| operators[**caller].insert(fact)).map(|at| (*at, fact)));
+        }
+        Self { model, find, operators }
+    }
+
+    pub(super) fn of_operator(&self, id: OperatorId) -> &BTreeSet<T> {
+        &self.operators[id.index()]
+    }
+
+    pub(super) fn of(&self, e: &Expr) -> BTreeSet<T> {
+        let mut found = BTreeSet::new();
+        e.any(&mut |e| {
+            found.extend((self.find)(e));
+            found.extend(callee(self.model, e).iter().flat_map(|id| self.of_operator(*id)));
+            false
+        });
+        found
+    }
+}
+
+/// The inputs of a model's expressions.
+pub(super) type Inputs<'m> = Transitive<'m, Input, fn(&Expr) -> Option<Input>>;

@@ -1,0 +1,403 @@
+//! The translation of a model's expressions to the terms of `mpcal-eval`.
+//!
+//! In a critical section, an [`Input`] becomes a free name, and an operator that mentions one gets it as an extra
+//! parameter. In a property, a variable becomes whichever term the caller has chosen for it. Only the operators that a
+//! translated expression uses are translated.
+
+use std::collections::HashMap;
+use std::sync::{Arc, LazyLock};
+
+use mpcal_eval::spec::{
+    Binder, Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term, TermKind, Update,
+};
+use mpcal_eval::{library, Difference};
+use mpcal_values::Value;
+
+use super::fault::location;
+use super::inputs::{Input, Inputs};
+use super::program::Program;
+use super::warnings::OperatorOrigin;
+use crate::base::operators::{Fixity, Op, Operator, Runtime};
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, VariableId};
+use crate::syntax::ast::Quantifier;
+
+/// The place where the translated expressions are evaluated.
+pub(super) enum Target<'p> {
+    /// A critical section or an initializer.
+    Section,
+    /// A state or a step.
+    Property {
+        /// The term for each variable that the expressions mention.
+        variables: &'p HashMap<VariableId, TermKind>,
+        /// `true` if the step changes no variable.
+        is_stuttering: bool,
+    },
+}
+
+/// The translator of the expressions that share one [`Spec`].
+pub(super) struct Lowering<'p> {
+    program: &'p Program,
+    inputs: &'p Inputs<'p>,
+    target: Target<'p>,
+    spec: Spec,
+    /// The operators that have been used, in the order of their definitions' ids.
+    used: Vec<OperatorId>,
+    definitions: HashMap<OperatorId, DefinitionId>,
+    next_local: u32,
+}
+
+/// Returns the free name that stands for `input` in a critical section.
+pub(super) fn parameter(model: &Model, input: Input) -> LocalId {
+    LocalId(model.bounds.len() as u32 + input.index())
+}
+
+pub(super) fn term(kind: TermKind, span: Span) -> Term {
+    Term { kind, location: location(span) }
+}
+
+fn name(id: LocalId, span: Span) -> Term {
+    term(TermKind::Local(id, Vec::new()), span)
+}
+
+fn locals(ids: &[BoundId]) -> Vec<LocalId> {
+    ids.iter().map(|id| LocalId(id.0)).collect()
+}
+
+fn unsupported(message: &str) -> TermKind {
+    TermKind::Unsupported(message.into())
+}
+
+/// Returns the evaluator's version of a built-in operator, or `None` if a model cannot evaluate it.
+fn builtin_of(op: &Operator) -> Option<Builtin> {
+    static LIBRARY: LazyLock<HashMap<(&str, &str), Builtin>> =
+        LazyLock::new(|| library::operators().map(|op| ((op.module, op.name), op.builtin)).collect());
+    Some(match op.id {
+        Op::Implies => Builtin::Implies,
+        Op::Equivalent => Builtin::Equivalent,
+        Op::And => Builtin::And,
+        Op::Or => Builtin::Or,
+        Op::Not => Builtin::Not,
+        Op::Equal => Builtin::Equal,
+        Op::NotEqual => Builtin::NotEqual,
+        Op::In => Builtin::In,
+        Op::NotIn => Builtin::NotIn,
+        Op::SubsetEq => Builtin::SubsetOrEqual,
+        Op::Difference => Builtin::Difference,
+        Op::Intersection => Builtin::Intersection,
+        Op::Union => Builtin::Union,
+        Op::PowerSet => Builtin::PowerSet,
+        Op::BigUnion => Builtin::BigUnion,
+        Op::Domain => Builtin::Domain,
+        Op::Product => Builtin::Product,
+        Op::Boolean => Builtin::Booleans,
+        Op::String => Builtin::Strings,
+        Op::Negate => Builtin::Negate,
+        _ if matches!(op.runtime, Runtime::None(_)) => return None,
+        _ => *LIBRARY.get(&(op.module, op.name))?,
+    })
+}
+
+/// Returns the evaluator's version of an action operator or a temporal operator that a property may use.
+pub(super) fn property_operator(op: Op) -> Option<Builtin> {
+    match op {
+        Op::Prime => Some(Builtin::Prime),
+        Op::Unchanged => Some(Builtin::Unchanged),
+        Op::Always => Some(Builtin::Always),
+        Op::Eventually => Some(Builtin::Eventually),
+        Op::LeadsTo => Some(Builtin::LeadsTo),
+        _ => None,
+    }
+}
+
+/// Returns `true` if the type coverage counts the evaluations of `e`. It skips operators and Boolean connectives.
+fn is_counted(e: &Expr, kind: &TermKind) -> bool {
+    let is_connective = matches!(&e.kind, ExprKind::Builtin(op, _) if op.signature.ends_with("=> Bool"));
+    let is_formula = matches!(e.kind, ExprKind::And(_) | ExprKind::Or(_) | ExprKind::Quantified(..));
+    !is_connective && !is_formula && !matches!(kind, TermKind::Lambda(..))
+}
+
+impl<'p> Lowering<'p> {
+    pub(super) fn new(program: &'p Program, inputs: &'p Inputs<'p>, target: Target<'p>) -> Self {
+        let model = &program.model;
+        let next_local = parameter(model, Input::Variable(VariableId(model.variables.len() as u32))).0;
+        let libraries = program.watch.iter().flat_map(|watch| &watch.libraries).map(|(span, _)| location(*span));
+        let spec = Spec { libraries: libraries.collect(), ..Spec::default() };
+        Self { program, inputs, target, spec, used: Vec::new(), definitions: HashMap::new(), next_local }
+    }
+
+    /// Translates the operators that have been used, and returns them as a specification without variables.
+    pub(super) fn finish(mut self) -> Spec {
+        while let Some(id) = self.used.get(self.spec.definitions.len()).copied() {
+            let own = &self.program.model.operators[id.index()];
+            let mut definition = self.definition(own.name, &own.parameters, &own.body);
+            definition.parameters.extend(self.extra_parameters(id).into_iter().map(|id| Parameter { id, arity: 0 }));
+            self.spec.definitions.push(definition);
+        }
+        self.spec
+    }
+
+    fn fresh(&mut self) -> LocalId {
+        self.next_local += 1;
+        LocalId(self.next_local - 1)
+    }
+
+    fn extra_parameters(&self, id: OperatorId) -> Vec<LocalId> {
+        let inputs = self.inputs.of_operator(id).iter().filter(|_| matches!(self.target, Target::Section));
+        inputs.map(|input| parameter(&self.program.model, *input)).collect()
+    }
+
+    pub(super) fn definition(&mut self, name: Symbol, parameters: &[BoundId], body: &Expr) -> Definition {
+        let parameter = |id: &BoundId| Parameter { id: LocalId(id.0), arity: self.program.model.bound(*id).arity };
+        let parameters = parameters.iter().map(parameter).collect();
+        Definition { name: (*name).into(), parameters, body: self.expr(body) }
+    }
+
+    pub(super) fn literal(&mut self, value: Value) -> TermKind {
+        fn add_names(value: &Value, names: &mut Vec<Arc<str>>) {
+            match value {
+                Value::Str(name) | Value::Model(name) => names.push(name.as_str().into()),
+                Value::Set(set) => set.iter().for_each(|element| add_names(element, names)),
+                Value::Bool(_) | Value::Int(_) | Value::Seq(_) | Value::Function(_) => {}
+            }
+        }
+        add_names(&value, &mut self.spec.names);
+        TermKind::Literal(value)
+    }
+
+    fn all(&mut self, list: &[Expr]) -> Vec<Term> {
+        list.iter().map(|e| self.expr(e)).collect()
+    }
+
+    fn boxed(&mut self, e: &Expr) -> Box<Term> {
+        Box::new(self.expr(e))
+    }
+
+    pub(super) fn expr(&mut self, e: &Expr) -> Term {
+        let mut kind = self.kind(e);
+        if self.program.is_counting && is_counted(e, &kind) {
+            kind = TermKind::Builtin(Builtin::Counted(e.id.0), vec![term(kind, e.span)]);
+        }
+        term(kind, e.span)
+    }
+
+    fn kind(&mut self, e: &Expr) -> TermKind {
+        let (model, span) = (&self.program.model, e.span);
+        match &e.kind {
+            ExprKind::Bool(value) => TermKind::Literal(Value::Bool(*value)),
+            ExprKind::Int(number) => TermKind::Literal(Value::Int(*number)),
+            ExprKind::Str(text) => self.literal(text.value()),
+            ExprKind::ModelValue(name) => self.literal(Value::Model((&**name).into())),
+            ExprKind::DefaultInit => self.literal(Value::DEFAULT_INIT),
+            ExprKind::SelfId => self.input(Input::SelfId),
+            ExprKind::MappedVariable => self.input(Input::MappedVariable),
+            ExprKind::MappedValue => self.input(Input::MappedValue),
+            ExprKind::Variable(id) => self.input(Input::Variable(*id)),
+            ExprKind::Bound(id) => self.local(*id, &[], span),
+            ExprKind::CallBound(id, arguments) => self.local(*id, arguments, span),
+            ExprKind::Constant(id) => match model.constants[id.index()].replaced {
+                Some(by) => self.call(by, Vec::new(), span),
+                None => self.constant(id.index()),
+            },
+            ExprKind::CallConstant(id, arguments) => match &model.constants[id.index()] {
+                constant if let Some(by) = constant.replaced => {
+                    let arguments = self.all(arguments);
+                    self.call(by, arguments, span)
+                }
+                constant => unsupported(&format!(
+                    "constant `{0}` has no definition: add `{0} <- Operator` to the configuration",
+                    constant.name
+                )),
+            },
+            ExprKind::Call(id, arguments) => {
+                let arguments = self.all(arguments);
+                self.call(*id, arguments, span)
+            }
+            ExprKind::Builtin(op, arguments) => {
+                let arguments = self.all(arguments);
+                self.builtin(op, arguments)
+            }
+            ExprKind::OperatorRef(id) => {
+                let arity = model.operators[id.index()].parameters.len();
+                self.lambda(arity, span, |own, arguments| own.call(*id, arguments, span))
+            }
+            ExprKind::BuiltinRef(op) => {
+                let arity = match op.fixity {
+                    Fixity::Prefix(..) | Fixity::Postfix(_) => 1,
+                    Fixity::Infix(..) => 2,
+                    Fixity::Call(arity) => arity,
+                };
+                self.lambda(arity, span, |own, arguments| own.builtin(op, arguments))
+            }
+            ExprKind::Lambda(names, body) => TermKind::Lambda(locals(names), self.boxed(body)),
+            ExprKind::And(list) => TermKind::Builtin(Builtin::And, self.all(list)),
+            ExprKind::Or(list) => TermKind::Builtin(Builtin::Or, self.all(list)),
+            ExprKind::Tuple(list) => TermKind::Builtin(Builtin::Tuple, self.all(list)),
+            ExprKind::Set(list) => TermKind::Builtin(Builtin::Set, self.all(list)),
+            ExprKind::Index(f, key) => TermKind::Builtin(Builtin::Apply, vec![self.expr(f), self.expr(key)]),
+            ExprKind::Field(record, field) => {
+                TermKind::Builtin(Builtin::Apply, vec![self.expr(record), term(self.literal(field.value()), span)])
+            }
+            ExprKind::FunctionSet(from, to) => {
+                TermKind::Builtin(Builtin::FunctionSet, vec![self.expr(from), self.expr(to)])
+            }
+            ExprKind::If(c, a, b) => TermKind::Builtin(Builtin::If, [c, a, b].map(|e| self.expr(e)).into()),
+            ExprKind::Case(arms, other) => TermKind::Case(
+                arms.iter().map(|(guard, value)| (self.expr(guard), self.expr(value))).collect(),
+                other.as_deref().map(|other| self.boxed(other)),
+            ),
+            ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
+            ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),
+            ExprKind::Filter(binding, body) => TermKind::Filter(self.binder(binding), self.boxed(body)),
+            ExprKind::Choose(binding, body) => {
+                let order = self.program.watch.as_ref().map_or(ChoiceOrder::Sorted, |watch| watch.order_of(e));
+                TermKind::Choose(self.binder(binding), self.boxed(body), order)
+            }
+            ExprKind::Map(body, bindings) => TermKind::Map(self.binders(bindings), self.boxed(body)),
+            ExprKind::Function(bindings, body) => TermKind::Function(self.binders(bindings), self.boxed(body)),
+            ExprKind::Quantified(quantifier, bindings, body) => {
+                let body = self.expr(body);
+                self.quantified(*quantifier, bindings, body, span).kind
+            }
+            ExprKind::Except(base, updates) => {
+                TermKind::Except(self.boxed(base), updates.iter().map(|update| self.update(update)).collect())
+            }
+            ExprKind::Let(definitions, body) => {
+                let define = |d: &LetDefinition| {
+                    (LocalId(d.bound.0), self.definition(model.bound(d.bound).name, &d.parameters, &d.body))
+                };
+                TermKind::Let(definitions.iter().map(define).collect(), self.boxed(body))
+            }
+            ExprKind::Opaque(_, why) => unsupported(&format!("this expression is not supported here: {why}")),
+            ExprKind::Read(..) => unsupported("a `ref` parameter cannot be read here"),
+        }
+    }
+
+    /// Returns the value of a constant. A difference from TLC in it belongs to the constant's declaration.
+    pub(super) fn constant(&mut self, index: usize) -> TermKind {
+        let value = term(self.literal(self.program.constants[index].clone()), self.program.model.constants[index].span);
+        TermKind::Let(Vec::new(), Box::new(value))
+    }
+
+    fn input(&self, input: Input) -> TermKind {
+        match (&self.target, input) {
+            (Target::Section, _) => TermKind::Local(parameter(&self.program.model, input), Vec::new()),
+            (Target::Property { variables, .. }, Input::Variable(id)) => variables[&id].clone(),
+            (Target::Property { .. }, Input::SelfId | Input::MappedVariable | Input::MappedValue) => {
+                unsupported("a property belongs to no process")
+            }
+        }
+    }
+
+    /// Translates a use of a bound name. An operator without its arguments is being passed on.
+    fn local(&mut self, id: BoundId, arguments: &[Expr], span: Span) -> TermKind {
+        match self.program.model.bound(id).arity {
+            arity @ 1.. if arguments.is_empty() => {
+                self.lambda(arity, span, |_, arguments| TermKind::Local(LocalId(id.0), arguments))
+            }
+            _ => TermKind::Local(LocalId(id.0), self.all(arguments)),
+        }
+    }
+
+    fn lambda(&mut self, arity: usize, span: Span, apply: impl FnOnce(&mut Self, Vec<Term>) -> TermKind) -> TermKind {
+        let names: Vec<_> = (0..arity).map(|_| self.fresh()).collect();
+        let body = apply(self, names.iter().map(|id| name(*id, span)).collect());
+        if arity == 0 {
+            return body;
+        }
+        TermKind::Lambda(names, Box::new(term(body, span)))
+    }
+
+    fn builtin(&mut self, op: &Operator, mut arguments: Vec<Term>) -> TermKind {
+        let (is_property, is_stuttering) = match self.target {
+            Target::Section => (false, false),
+            Target::Property { is_stuttering, .. } => (true, is_stuttering),
+        };
+        match op.id {
+            // Nothing is printed, because a search evaluates the same expression in many states.
+            Op::True | Op::PrintT => TermKind::Literal(Value::Bool(true)),
+            Op::Print => arguments.swap_remove(1).kind,
+            Op::False => TermKind::Literal(Value::Bool(false)),
+            Op::Unchanged if is_stuttering => TermKind::Literal(Value::Bool(true)),
+            Op::Prime if is_stuttering => arguments.swap_remove(0).kind,
+            _ => match (property_operator(op.id).filter(|_| is_property).or_else(|| builtin_of(op)), op.runtime) {
+                (Some(builtin), _) => TermKind::Builtin(builtin, arguments),
+                (None, Runtime::None(why)) => unsupported(&format!("`{}` cannot be evaluated: {why}", op.name)),
+                (None, _) => unreachable!("the evaluator has every operator that generated code has"),
+            },
+        }
+    }
+
+    fn call(&mut self, id: OperatorId, mut arguments: Vec<Term>, span: Span) -> TermKind {
+        let callee = *self.definitions.entry(id).or_insert_with(|| {
+            self.used.push(id);
+            DefinitionId(self.used.len() as u32 - 1)
+        });
+        let extra: Vec<_> = self.extra_parameters(id).into_iter().map(|id| name(id, span)).collect();
+        let call = |arguments: Vec<Term>| term(TermKind::Call(callee, [arguments, extra.clone()].concat()), span);
+        let differing = |difference, call| TermKind::Builtin(Builtin::Differs(difference), vec![call]);
+        let origin = self.program.watch.as_ref().map_or(OperatorOrigin::User, |watch| watch.origins[id.index()]);
+        match origin {
+            OperatorOrigin::User => return call(arguments).kind,
+            OperatorOrigin::Overridden => return differing(Difference::JavaOverride, call(arguments)),
+            OperatorOrigin::BuiltIn | OperatorOrigin::Shift => {}
+        }
+        // The arguments are used both by the call and beside it, so each gets a name.
+        let mut definitions = Vec::new();
+        for argument in arguments.iter_mut().filter(|argument| !matches!(argument.kind, TermKind::Lambda(..))) {
+            let id = self.fresh();
+            let body = std::mem::replace(argument, name(id, span));
+            definitions.push((id, Definition { name: "argument".into(), parameters: Vec::new(), body }));
+        }
+        let names: Vec<_> = definitions.iter().map(|(id, _)| name(*id, span)).collect();
+        let mut whole = call(arguments);
+        if let (OperatorOrigin::Shift, [.., number, distance]) = (origin, &names[..]) {
+            let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
+            let [zero, width] = [0, 32].map(|number| term(TermKind::Literal(Value::Int(number)), span));
+            let is_natural = apply(Builtin::LessOrEqual, vec![zero, number.clone()]);
+            let is_plain = apply(Builtin::And, vec![is_natural, apply(Builtin::Less, vec![distance.clone(), width])]);
+            whole = apply(Builtin::If, vec![is_plain, whole.clone(), term(differing(Difference::Shift, whole), span)]);
+        }
+        let body = TermKind::Builtin(Builtin::LibraryCall, [vec![whole], names].concat());
+        TermKind::Let(definitions, Box::new(term(body, span)))
+    }
+
+    fn fields(&mut self, fields: &[(Symbol, Expr)]) -> Vec<(Arc<str>, Term)> {
+        let fields: Vec<(Arc<str>, _)> = fields.iter().map(|(name, e)| ((**name).into(), self.expr(e))).collect();
+        self.spec.names.extend(fields.iter().map(|(name, _)| name.clone()));
+        fields
+    }
+
+    fn update(&mut self, update: &crate::ir::resolved::Update) -> Update {
+        let key = |step: &PathStep| match step {
+            PathStep::Index(e) => self.expr(e),
+            PathStep::Field(field) => term(self.literal(field.value()), update.value.span),
+        };
+        Update {
+            path: update.path.iter().map(key).collect(),
+            old: LocalId(update.at.0),
+            value: self.expr(&update.value),
+        }
+    }
+
+    fn binder(&mut self, binding: &Binding) -> Box<Binder> {
+        Box::new(Binder { names: locals(&binding.names), is_tuple: binding.tuple, set: self.expr(&binding.set) })
+    }
+
+    fn binders(&mut self, bindings: &[Binding]) -> Vec<Binder> {
+        let mut all = Vec::new();
+        for binding in bindings {
+            let Binder { names, is_tuple, set } = *self.binder(binding);
+            let groups = names.chunks(if is_tuple { names.len().max(1) } else { 1 });
+            all.extend(groups.map(|names| Binder { names: names.to_vec(), is_tuple, set: set.clone() }));
+        }
+        all
+    }
+
+    /// Returns one quantifier for each bound, so that the last name changes fastest, as in the generated Rust.
+    pub(super) fn quantified(&mut self, quantifier: Quantifier, bindings: &[Binding], body: Term, span: Span) -> Term {
+        let form = if quantifier == Quantifier::Exists { TermKind::Exists } else { TermKind::ForAll };
+        self.binders(bindings).into_iter().rfold(body, |body, binder| term(form(vec![binder], Box::new(body)), span))
+    }
+}

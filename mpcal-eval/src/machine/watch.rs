@@ -1,0 +1,131 @@
+//! The detection of [differences](Difference) from TLC.
+//!
+//! An operation *notices* a difference without knowing its location. The innermost enclosing term then records it, in
+//! the same way as it locates an error. A difference inside a bundled module, or in a term that is being folded, is
+//! *withheld* instead: it is recorded at the user's call, or when the search evaluates the term.
+
+use super::{Eval, Machine, Operation};
+use crate::difference::Difference;
+use crate::spec::{ChoiceOrder, Location};
+use crate::value::{Kind, ValueId};
+
+impl Machine {
+    #[cold]
+    pub(crate) fn notice(&mut self, difference: Difference) {
+        self.noticed = self.noticed.or(self.is_watching.then_some(difference));
+    }
+
+    /// Records or withholds a difference at `location`.
+    #[cold]
+    pub(crate) fn attribute(&mut self, difference: Difference, location: Location) {
+        if self.work_limit != u64::MAX || self.run.is_in_library(location) {
+            self.withheld |= 1 << difference as u32;
+        } else if self.recorded.insert((location, difference)) {
+            self.run.differences.lock().insert((location, difference));
+        }
+    }
+
+    /// Ends the evaluation of the term at `location`, which has failed or has noticed a difference.
+    #[cold]
+    pub(super) fn conclude(&mut self, result: Eval, location: Location) -> Eval {
+        if let Some(difference) = self.noticed.take().filter(|_| result.is_ok()) {
+            self.attribute(difference, location);
+        }
+        result.map_err(|failed| self.locate(failed, location))
+    }
+
+    /// Runs `work`, and attributes the differences that it withholds to `location`.
+    #[inline]
+    pub(crate) fn attributing(&mut self, location: Location, work: impl FnOnce(&mut Self) -> Eval) -> Eval {
+        let outer = std::mem::take(&mut self.withheld);
+        let result = work(self);
+        let own = std::mem::replace(&mut self.withheld, outer);
+        if own != 0 && result.is_ok() {
+            let found = Difference::NAMES.iter().filter(|(difference, _)| own >> *difference as u32 & 1 != 0);
+            found.for_each(|(difference, _)| self.attribute(*difference, location));
+        }
+        result
+    }
+
+    /// Notices the difference that `find` returns for two values. Only the answer `None` is cached.
+    #[inline]
+    fn watch(&mut self, operation: Operation, pair: [ValueId; 2], find: impl FnOnce(&Self) -> Option<Difference>) {
+        let _ = self.cached(operation, pair, |m| {
+            find(m).into_iter().for_each(|difference| m.notice(difference));
+            Ok(ValueId::TRUE)
+        });
+    }
+
+    /// Returns `true` if TLC can compare any two values of the kind of `one`, and `other` is of that kind.
+    #[inline]
+    fn are_alike_scalars(&self, one: ValueId, other: ValueId) -> bool {
+        one.is_same_scalar_kind(other) && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values())
+    }
+
+    /// Notices a difference if TLC may refuse to sort the explicit set `set`, and returns the set.
+    #[inline]
+    pub(crate) fn watched_set(&mut self, set: ValueId) -> ValueId {
+        if self.is_watching && matches!(*self.store.items(set), [a, .., b] if !self.are_alike_scalars(a, b)) {
+            self.watch(Operation::Sortable, [set; 2], |m| m.store.refusal_in(set));
+        }
+        set
+    }
+
+    /// Notices a difference if TLC may refuse to compare the forced value `element` with those of the explicit set `set`.
+    #[inline]
+    pub(super) fn watch_absence(&mut self, set: ValueId, element: ValueId) {
+        if self.is_watching && self.store.items(set).last().is_some_and(|last| !self.are_alike_scalars(*last, element))
+        {
+            self.watch(Operation::Absent, [set, element], |m| {
+                m.store.items(set).iter().find_map(|member| m.store.refusal(element, *member))
+            });
+        }
+    }
+
+    /// Returns the first reason why TLC may be unable to build the forced value `value`.
+    pub(crate) fn difference_in(&self, value: ValueId) -> Option<Difference> {
+        let (store, mut found) = (&self.store, None);
+        store.any_part(value, &mut |part| {
+            found = match part.kind() {
+                Kind::Integer => {
+                    store.as_integer(part).filter(|n| i32::try_from(*n).is_err()).map(|_| Difference::LargeInteger)
+                }
+                Kind::Set => store.refusal_in(part),
+                Kind::Function if !store.is_sequence(part) => store.refusal_in(store.shape(part)),
+                _ => None,
+            };
+            found.is_some()
+        });
+        found
+    }
+
+    /// Notices a difference if TLC may try another element of `set` before `chosen`, and that element does not fail the
+    /// test `holds`. `chosen` is the first element that passes it.
+    pub(crate) fn watch_choice(
+        &mut self,
+        order: ChoiceOrder,
+        [set, chosen]: [ValueId; 2],
+        holds: &dyn Fn(&mut Self, ValueId) -> Eval<bool>,
+    ) -> Eval<()> {
+        let is_unsorted = match order {
+            ChoiceOrder::Irrelevant => return Ok(()),
+            ChoiceOrder::Sorted => false,
+            ChoiceOrder::Unsorted => true,
+            ChoiceOrder::UnsortedSubsets => chosen.is_set() && self.store.len(chosen) > 1,
+        };
+        let is_ordered = matches!(chosen.kind(), Kind::Integer | Kind::Boolean);
+        if is_ordered && !is_unsorted || !set.is_set() && self.size(set).is_large() {
+            return Ok(());
+        }
+        let mut is_later = false;
+        let is_rival = |m: &mut Self, other| {
+            let is_candidate = is_later && (is_unsorted || m.store.certain_order(chosen, other).is_none());
+            is_later |= other == chosen;
+            Ok(is_candidate && m.catch(|m| holds(m, other))?.unwrap_or(true))
+        };
+        if self.any(set, is_rival)? {
+            self.notice(Difference::ChooseOrder);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,260 @@
+//! Cached conversions between interned values and the runtime's dynamic [`Value`], for a caller that owns the state.
+//!
+//! Each collection is converted once: an id remembers its dynamic value, and a dynamic value is recognized by its
+//! address. A new version of a large collection is built by editing a recent one, so the two share their storage.
+
+use foldhash::HashMap;
+use mpcal_values::{Address, Function, Str, Value};
+
+use super::{Kind, Store, ValueId};
+
+/// The length from which a collection is worth building from a similar one.
+const LARGE: usize = 32;
+
+/// The number of large collections that are remembered as templates.
+const TEMPLATE_COUNT: usize = 16;
+
+/// The estimated size in bytes of the imported values beyond which their addresses are forgotten.
+const MAX_IMPORTED_BYTES: usize = 64 << 20;
+
+/// The conversion caches for one [`Store`]. They use the links of its nodes, so the store must not also be shared.
+#[derive(Default)]
+pub(crate) struct Exchange {
+    /// The dynamic value of each converted collection. The link of its node is an index into this list.
+    values: Vec<Value>,
+    value_bytes: usize,
+    /// The id of each known collection, by its address. An entry keeps its collection alive, and so the address valid.
+    addresses: HashMap<Address, (ValueId, Value)>,
+    address_bytes: usize,
+    /// The ids of the strings and of the model values.
+    ids: [HashMap<Str, ValueId>; 2],
+    texts: HashMap<ValueId, Str>,
+    /// The latest function with each shape. Functions that are built from one template share their index of keys.
+    functions: HashMap<ValueId, ValueId>,
+    /// The latest large collections, oldest first.
+    templates: Vec<ValueId>,
+}
+
+fn estimated_bytes(len: usize) -> usize {
+    (3 + len) * size_of::<Value>()
+}
+
+/// Returns the lengths of the longest common prefix and of the longest common suffix that does not overlap it.
+fn common_ends(one: &[ValueId], other: &[ValueId]) -> [usize; 2] {
+    let prefix = one.iter().zip(other).take_while(|(a, b)| a == b).count();
+    [prefix, one[prefix..].iter().rev().zip(other[prefix..].iter().rev()).take_while(|(a, b)| a == b).count()]
+}
+
+impl Exchange {
+    /// Returns an estimate of the memory that the converted values take.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.value_bytes as u64
+    }
+
+    /// Returns the id of a dynamic value. The store must have the order of the generated Rust.
+    #[inline]
+    pub(crate) fn import(&mut self, store: &mut Store, value: &Value) -> ValueId {
+        match value {
+            Value::Bool(value) => ValueId::boolean(*value),
+            Value::Int(number) => store.integer(*number),
+            Value::Str(text) => self.import_name(store, text, false),
+            Value::Model(name) => self.import_name(store, name, true),
+            Value::Set(_) | Value::Seq(_) | Value::Function(_) => self.import_collection(store, value),
+        }
+    }
+
+    fn import_name(&mut self, store: &Store, text: &Str, is_model: bool) -> ValueId {
+        let ids = &mut self.ids[usize::from(is_model)];
+        ids.get(text).copied().unwrap_or_else(|| {
+            let id = if is_model { store.model_value(text) } else { store.string(text) };
+            ids.insert(text.clone(), id);
+            id
+        })
+    }
+
+    fn import_collection(&mut self, store: &mut Store, value: &Value) -> ValueId {
+        if let Some((id, _)) = value.address().and_then(|address| self.addresses.get(&address)) {
+            return *id;
+        }
+        let mut import = |items: &mut dyn Iterator<Item = &Value>, store: &mut Store| -> Vec<_> {
+            items.map(|item| self.import(store, item)).collect()
+        };
+        let id = match value {
+            Value::Set(set) => {
+                let elements = import(&mut set.iter(), store);
+                store.sorted_set(&elements)
+            }
+            Value::Seq(sequence) => {
+                let elements = import(&mut sequence.iter(), store);
+                store.sequence(&elements)
+            }
+            Value::Function(function) => {
+                let values = import(&mut function.values(), store);
+                let keys: Vec<_> = function.keys().map(|key| self.import(store, &key)).collect();
+                let domain = store.sorted_set(&keys);
+                store.function(store.shape_of(domain), &values)
+            }
+            scalar => return self.import(store, scalar),
+        };
+        self.remember(store, id, value);
+        id
+    }
+
+    fn remember(&mut self, store: &mut Store, id: ValueId, value: &Value) {
+        let bytes = estimated_bytes(store.len(id));
+        if self.address_bytes > MAX_IMPORTED_BYTES {
+            self.addresses.clear();
+            self.address_bytes = 0;
+        }
+        self.addresses.extend(value.address().map(|address| (address, (id, value.clone()))));
+        self.address_bytes += bytes;
+        if store.heap.link(id) != ValueId::NONE {
+            return;
+        }
+        store.heap.set_link(id, ValueId(self.values.len() as u32));
+        self.values.push(value.clone());
+        self.value_bytes += bytes;
+        if id.is_function() && !store.is_sequence(id) {
+            self.functions.insert(store.shape(id), id);
+        }
+        if store.len(id) >= LARGE {
+            self.templates.drain(..usize::from(self.templates.len() == TEMPLATE_COUNT));
+            self.templates.push(id);
+        }
+    }
+
+    /// Returns the dynamic value of the forced value `id`. Returns `Err` with a part that is symbolic.
+    #[inline]
+    pub(crate) fn export(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
+        Ok(match id.kind() {
+            Kind::Boolean => Value::Bool(id == ValueId::TRUE),
+            Kind::Integer => Value::Int(store.as_integer(id).unwrap_or_default()),
+            Kind::String => Value::Str(self.text(store, id)),
+            Kind::Model => Value::Model(self.text(store, id)),
+            Kind::Set | Kind::Function => match self.values.get(store.heap.link(id).0 as usize) {
+                Some(known) => known.clone(),
+                None => self.export_collection(store, id)?,
+            },
+            Kind::Symbolic | Kind::Place => return Err(id),
+        })
+    }
+
+    fn text(&mut self, store: &Store, id: ValueId) -> Str {
+        self.texts.entry(id).or_insert_with(|| Str::from(&**store.name(id))).clone()
+    }
+
+    fn export_collection(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
+        let same_shape = self.functions.get(&store.shape(id)).copied().filter(|_| id.is_function());
+        let similar = self.similar(store, id);
+        let (template, [prefix, suffix]) = similar.or(same_shape.map(|other| (other, [0; 2]))).unwrap_or((id, [0; 2]));
+        let (len, shape) = (store.len(id), store.shape(id));
+        let old = self.values.get(store.heap.link(template).0 as usize).cloned();
+        let (removed, added) = (prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix), prefix..len - suffix);
+        let value = match old {
+            Some(Value::Set(mut set)) => {
+                for at in removed {
+                    set.remove(&self.export(store, store.item(template, at))?);
+                }
+                for at in added {
+                    set.insert(self.export(store, store.item(id, at))?);
+                }
+                Value::Set(set)
+            }
+            Some(Value::Seq(mut sequence)) if store.len(template) == len && prefix + suffix > 0 => {
+                for at in added {
+                    let item = self.export(store, store.item(id, at))?;
+                    sequence.at_mut(at as i64 + 1).into_iter().for_each(|old| *old = item.clone());
+                }
+                Value::Seq(sequence)
+            }
+            Some(Value::Seq(sequence)) if suffix == len => Value::Seq(sequence.part(removed.end, removed.end + len)),
+            Some(Value::Seq(sequence)) => {
+                let mut sequence = sequence.part(0, prefix);
+                for at in prefix..len {
+                    sequence.push(self.export(store, store.item(id, at))?);
+                }
+                Value::Seq(sequence)
+            }
+            Some(Value::Function(mut function)) => {
+                let has_same_keys = store.shape(template) == shape;
+                for at in removed.filter(|_| !has_same_keys) {
+                    function.remove(&self.export(store, store.key(store.shape(template), at))?);
+                }
+                for at in added {
+                    if !has_same_keys || store.item(template, at) != store.item(id, at) {
+                        let key = self.export(store, store.key(shape, at))?;
+                        function.insert(key, self.export(store, store.item(id, at))?);
+                    }
+                }
+                Value::Function(function)
+            }
+            _ => self.build(store, id)?,
+        };
+        self.remember(store, id, &value);
+        Ok(value)
+    }
+
+    /// Builds the dynamic value of a collection from nothing but its items.
+    fn build(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
+        let (len, shape) = (store.len(id), store.shape(id));
+        if id.is_function() && shape != ValueId::SEQUENCE {
+            let entry = |at| Ok((self.export(store, store.key(shape, at))?, self.export(store, store.item(id, at))?));
+            return (0..len).map(entry).collect::<Result<Function<_, _>, _>>().map(Value::Function);
+        }
+        let items = (0..len).map(|at| self.export(store, store.item(id, at)));
+        if id.is_set() {
+            items.collect::<Result<_, _>>().map(Value::Set)
+        } else {
+            items.collect::<Result<_, _>>().map(Value::Seq)
+        }
+    }
+
+    /// Returns a recent collection that has most of the entries of the large collection `id`, with the numbers of equal
+    /// entries at their start and at their end.
+    fn similar(&self, store: &Store, id: ValueId) -> Option<(ValueId, [usize; 2])> {
+        let len = Some(store.len(id)).filter(|len| *len >= LARGE)?;
+        let form = |value: ValueId| (value.is_set(), store.is_sequence(value));
+        self.templates.iter().rev().filter(|template| form(**template) == form(id)).find_map(|template| {
+            let mut ends = common_ends(store.items(*template), store.items(id));
+            if form(id) == (false, false) && store.shape(*template) != store.shape(id) {
+                let keys = common_ends(store.items(store.shape(*template)), store.items(store.shape(id)));
+                ends = [ends[0].min(keys[0]), ends[1].min(keys[1])];
+            }
+            (2 * (ends[0] + ends[1]) > len.max(store.len(*template))).then_some((*template, ends))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::spec::Dialect;
+    use crate::value::Names;
+
+    #[test]
+    fn edited_collections_equal_those_that_are_built_from_nothing() {
+        let mut store = Store::new(Arc::new(Names::new(&[], Dialect::Rust)), Dialect::Rust);
+        let (mut exchange, mut random) = (Exchange::default(), fastrand::Rng::with_seed(1));
+        let mut entries: Vec<_> = (0..40).map(|key| (3 * key, 0)).collect();
+        for _ in 0..2000 {
+            let at = [0, entries.len() - 1, random.usize(..entries.len())][random.usize(..3)];
+            match random.u8(..3) {
+                0 if entries.len() > 20 => drop(entries.remove(at)),
+                1 => entries[at].1 = random.i64(0..3),
+                _ => entries.insert(at + random.usize(..2), (random.i64(0..200), random.i64(0..3))),
+            }
+            let pairs = || entries.iter().map(|(key, value)| (Value::Int(*key), Value::Int(*value)));
+            for value in [
+                Value::Set(pairs().map(|(key, _)| key).collect()),
+                Value::Seq(pairs().map(|(_, value)| value).collect()),
+                Value::function(pairs().collect()),
+            ] {
+                let id = store.intern_value(&value);
+                assert_eq!(exchange.export(&mut store, id).as_ref(), Ok(&value));
+                assert_eq!(exchange.import(&mut store, &value), id);
+            }
+        }
+    }
+}
