@@ -413,3 +413,36 @@ fn an_include_directory_does_not_replace_a_standard_module() {
     let project = Project::new(&[("M.tla", module), ("lib/Bags.tla", "---- MODULE Bags ----\n====")]);
     project.expect("verify --include lib M.tla", 0, "no error was found");
 }
+
+#[test]
+fn errors_in_a_translation_made_in_memory_point_to_the_users_text() {
+    let module = r"---- MODULE A ----
+EXTENDS Naturals, Sequences, TLC
+CONSTANT N
+(* --algorithm A {
+  variables x = IF N = 1 THEN Head(<<>>) ELSE 0;
+  define {
+    Bad == /\ TRUE
+           /\ Head(<<>>)
+  }
+  {
+    a: if (N = 2) {
+         x := Head(<<>>);
+       };
+       if (N = 3) {
+         assert x = 1;
+       };
+       await N = 4 => Bad;
+       with (y \in IF N = 5 THEN Head(<<>>) ELSE {1}) { skip };
+  }
+} *)
+Inv == N = 6 => Head(<<>>)
+====";
+    for newline in ["\n", "\r\n"] {
+        for (n, place) in (1..).zip(["5:17", "12:10", "15:17", "8:15", "18:20", "21:17"]) {
+            let configuration = format!("CONSTANT N = {n} INVARIANT Inv");
+            let project = Project::new(&[("A.tla", &module.replace('\n', newline)), ("A.cfg", &configuration)]);
+            project.expect("verify A.tla", 1, &format!("A.tla:{place}: "));
+        }
+    }
+}

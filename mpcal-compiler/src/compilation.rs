@@ -24,7 +24,7 @@ use std::sync::OnceLock;
 
 use crate::back::pluscal;
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
-use crate::base::source::{Source, Sources, Span};
+use crate::base::source::{MappedText, Source, Sources, Span};
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::front::check::Rules;
@@ -117,7 +117,7 @@ pub struct Compilation {
     declared_types: OnceLock<HashMap<Span, DeclaredType>>,
     translation: OnceLock<QueryResult<String>>,
     rewritten: OnceLock<QueryResult<String>>,
-    tla: OnceLock<QueryResult<String>>,
+    tla: OnceLock<QueryResult<MappedText>>,
     rewritten_tla: OnceLock<QueryResult<String>>,
     separation_check: OnceLock<QueryResult<()>>,
     origins: OnceLock<QueryResult<Origins>>,

@@ -94,8 +94,9 @@ pub(super) fn show(sources: &Sources, diagnostics: &[Diagnostic], format: Messag
 pub(super) fn as_json(sources: &Sources, d: &Diagnostic) -> serde_json::Value {
     let location = |a: &Annotation| {
         let source = sources.file(a.span);
-        let (line, column) = source.line_column(a.span.start);
-        let (end_line, end_column) = source.line_column(a.span.end);
+        let span = source.origin(a.span);
+        let (line, column) = source.line_column(span.start);
+        let (end_line, end_column) = source.line_column(span.end);
         json!({
             "path": source.path, "line": line, "column": column, "end_line": end_line, "end_column": end_column, "text": a.text,
         })

@@ -6,13 +6,14 @@
 //! limit, and an action tests `pc` only if `pc` can change.
 //!
 //! The module `steps` translates critical sections to actions, `fairness` generates `Spec`, and `formula` prints the
-//! result.
+//! result. The result has a source map, in which each conjunct leads to its statement, or else to its label.
 
 mod fairness;
 mod formula;
 mod steps;
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use super::pluscal::body::comments;
 use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
@@ -23,7 +24,7 @@ use super::tla::formula::TlaFormula;
 use crate::back::pluscal::clash;
 use crate::back::pluscal::control_flow::{is_single_label_loop, jumps, pc_varies};
 use crate::base::diagnostic::Diagnostics;
-use crate::base::source::Sources;
+use crate::base::source::{MappedText, Mapping, Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Jump, Section};
 use crate::ir::resolved::{ExprKind, Initial, VariableId};
@@ -41,7 +42,7 @@ pub(crate) fn translate(
     modules: &[Module],
     Trees { model, normal }: &Trees,
     out: &mut Diagnostics,
-) -> Option<String> {
+) -> Option<MappedText> {
     let (lowered, scope) =
         crate::back::pluscal::prepare(source, file, modules, model, normal, TargetLanguage::Tla, out)?;
     clash::check_keywords(&lowered.symbols, &scope, out);
@@ -55,12 +56,38 @@ fn definitions(
     lowered: &LoweredAlgorithm,
     is_fair: bool,
     out: &mut Diagnostics,
-) -> Option<String> {
-    let defined = block.definition_spans.iter().map(|span| sources.model().aligned(*span)).collect();
+) -> Option<MappedText> {
+    let defined = block.definition_spans.iter().map(|span| copy(sources.model(), *span)).collect();
     let cx = Translator::new(sources, lowered, defined);
-    let text = cx.declarations() + &cx.initial() + &cx.actions(out)? + &cx.next() + &cx.specification(is_fair);
-    let constant = if text.contains("defaultInitValue") { "CONSTANT defaultInitValue\n" } else { "" };
-    Some(format!("{constant}{}", text.trim_start()))
+    let mut body = cx.declarations();
+    for part in [cx.initial(), cx.actions(out)?, cx.next(), cx.specification(is_fair)] {
+        body.append(part);
+    }
+    let constant = if body.text.contains("defaultInitValue") { "CONSTANT defaultInitValue\n" } else { "" };
+    let mut text = MappedText::from(constant.to_owned());
+    text.append(body.trim_start());
+    Some(text)
+}
+
+/// Returns the [aligned](Source::aligned) lines of `span`, each mapped to its line in `source`.
+fn copy(source: &Source, span: Span) -> MappedText {
+    let mut text = String::new();
+    indent(&source.aligned(span), 0, &mut text);
+    let origins = trimmed_lines(source.slice(span), source.range(span).start).map(|bytes| source.span(bytes));
+    let lines = trimmed_lines(&text, 0).zip(origins);
+    let mappings = lines.map(|(bytes, origin)| Mapping { bytes, origin, is_copy: true }).collect();
+    MappedText { text, mappings }
+}
+
+/// Returns the offsets of each line of `text` that is not blank, without its surrounding white space. `text` starts at
+/// the offset `at`.
+fn trimmed_lines(text: &str, mut at: usize) -> impl Iterator<Item = Range<usize>> + '_ {
+    let ranges = text.split_inclusive('\n').map(move |line| {
+        let start = at + line.len() - line.trim_start().len();
+        at += line.len();
+        start..start + line.trim().len()
+    });
+    ranges.filter(|bytes| !bytes.is_empty())
 }
 
 /// The layout of a variable in the generated TLA+: either a single value, or a function with one entry per process.
@@ -94,7 +121,7 @@ struct Translator<'l> {
     sources: &'l Sources,
     lowered: &'l LoweredAlgorithm,
     /// The source text of each `define` section of the MPCal block.
-    define_texts: Vec<String>,
+    define_texts: Vec<MappedText>,
     /// For each variable of the model, its name in the generated TLA+, and whether and how it is indexed by process.
     variables: HashMap<VariableId, (Symbol, VariableShape)>,
     /// The names of all variables, in declaration order.
@@ -128,7 +155,7 @@ struct ActionContext {
 }
 
 impl<'l> Translator<'l> {
-    fn new(sources: &'l Sources, lowered: &'l LoweredAlgorithm, define_texts: Vec<String>) -> Self {
+    fn new(sources: &'l Sources, lowered: &'l LoweredAlgorithm, define_texts: Vec<MappedText>) -> Self {
         let is_uniprocess = lowered.processes.iter().any(|p| matches!(p.selves, Initial::None));
         let (mut variables, mut variable_names) = (HashMap::new(), Vec::new());
         let mut add = |list: &[VariableId], of, variable_names: &mut Vec<Symbol>| {
@@ -142,7 +169,7 @@ impl<'l> Translator<'l> {
         let has_pc = pc_varies(lowered)
             || define_texts
                 .iter()
-                .any(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "pc"))
+                .any(|defined| defined.text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "pc"))
             || lowered.processes.iter().flat_map(|p| &p.sections).any(mentions_pc);
         variable_names.extend(has_pc.then(|| Symbol::from("pc")));
         variable_names.extend((!lowered.procedures.is_empty()).then(|| Symbol::from("stack")));
@@ -188,31 +215,35 @@ impl<'l> Translator<'l> {
     }
 
     /// Returns the variable declarations, the `define` sections, and the definitions of `vars` and `ProcSet`.
-    fn declarations(&self) -> String {
+    fn declarations(&self) -> MappedText {
         let early = if self.define_texts.is_empty() { self.variable_names.len() } else { self.early_count };
         let (early, late) = self.variable_names.split_at(early);
         let mut text = declare(early);
         for defined in &self.define_texts {
-            text.push('\n');
-            indent(defined, 0, &mut text);
+            text.push_str("\n");
+            text.append(defined.clone());
         }
-        text.push_str(&declare(late));
-        text.push_str(&definition("vars", &TlaFormula::Plain(tuple(&self.variable_names))));
+        text.append(declare(late));
+        text.append(definition("vars", &TlaFormula::plain(tuple(&self.variable_names))));
         if !self.is_uniprocess {
             let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
-            let sets = self.lowered.processes.iter().map(|p| match &p.selves {
-                Initial::Element(set) => cx.text(set).as_operand(ATOM),
-                Initial::Value(e) => format!("{{{}}}", cx.print(e)),
-                Initial::None => "{}".to_owned(),
-            });
-            let sets = sets.collect::<Vec<_>>().join(" \\cup ");
-            text.push_str(&definition("ProcSet", &TlaFormula::Plain(sets)));
+            let mut sets = MappedText::default();
+            for (n, process) in self.lowered.processes.iter().enumerate() {
+                sets.push_str(if n == 0 { "" } else { " \\cup " });
+                let set = match &process.selves {
+                    Initial::Element(set) => cx.text(set).as_operand(ATOM),
+                    Initial::Value(e) => format!("{{{}}}", cx.print(e)),
+                    Initial::None => "{}".to_owned(),
+                };
+                sets.append(MappedText::new(set, origin(&process.selves)));
+            }
+            text.append(definition("ProcSet", &TlaFormula::plain(sets)));
         }
         text
     }
 
     /// Returns the definition of the initial predicate `Init`.
-    fn initial(&self) -> String {
+    fn initial(&self) -> MappedText {
         let mut formulas = Vec::new();
         let mut add = |actor: &ActionContext, list: &[VariableId], set: Option<&str>| {
             let cx = ExprPrinter { model: &self.lowered.model, names: &actor.names };
@@ -222,12 +253,14 @@ impl<'l> Translator<'l> {
                     Some(set) => format!("[self \\in {set} |-> {value}]"),
                     None => value,
                 };
-                formulas.push(TlaFormula::Plain(match (&self.lowered.model.variable(*v).initial, set) {
+                let initial = &self.lowered.model.variable(*v).initial;
+                let formula = match (initial, set) {
                     (Initial::None, _) => format!("{name} = {}", of_each("defaultInitValue".to_owned())),
                     (Initial::Value(e), _) => format!("{name} = {}", of_each(cx.print(e))),
                     (Initial::Element(e), Some(set)) => format!("{name} \\in [{set} -> {}]", cx.print(e)),
                     (Initial::Element(e), None) => format!("{name} \\in {}", cx.print(e)),
-                }));
+                };
+                formulas.push(TlaFormula::at(formula, origin(initial)));
             }
         };
         let any_process = self.context(None, None);
@@ -258,7 +291,7 @@ impl<'l> Translator<'l> {
             add(&self.context(Some(process), None), &process.variables, set.as_deref());
         }
         if !self.lowered.procedures.is_empty() {
-            formulas.push(TlaFormula::Plain(init_per_process("stack", set, "<<>>")));
+            formulas.push(TlaFormula::plain(init_per_process("stack", set, "<<>>")));
         }
         if self.has_pc {
             let value = match &starts[..] {
@@ -268,14 +301,14 @@ impl<'l> Translator<'l> {
                     format!("CASE {}", arms.collect::<Vec<_>>().join(" [] "))
                 }
             };
-            formulas.push(TlaFormula::Plain(init_per_process("pc", set, &value)));
+            formulas.push(TlaFormula::plain(init_per_process("pc", set, &value)));
         }
         definition("Init", &TlaFormula::And(formulas))
     }
 
     /// Returns the action definitions of all procedures and processes, or `None` if an error was reported.
-    fn actions(&self, out: &mut Diagnostics) -> Option<String> {
-        let mut text = String::new();
+    fn actions(&self, out: &mut Diagnostics) -> Option<MappedText> {
+        let mut text = MappedText::default();
         for (n, procedure) in self.lowered.procedures.iter().enumerate() {
             let own: Vec<_> = procedure.parameters.iter().chain(&procedure.variables).copied().collect();
             self.body(&procedure.name, &procedure.sections, &self.context(None, Some(n)), &own, &mut text, out);
@@ -294,7 +327,7 @@ impl<'l> Translator<'l> {
         sections: &[Section],
         actor: &ActionContext,
         own: &[VariableId],
-        text: &mut String,
+        text: &mut MappedText,
         out: &mut Diagnostics,
     ) {
         for section in sections {
@@ -306,7 +339,7 @@ impl<'l> Translator<'l> {
             };
             let mut part = self.action(actor, &section.label, &statements);
             if self.has_pc && !is_single_label_loop(sections) {
-                part.formulas.insert(0, TlaFormula::Plain(format!("pc{} = \"{}\"", actor.index, section.label)));
+                part.formulas.insert(0, TlaFormula::plain(format!("pc{} = \"{}\"", actor.index, section.label)));
             }
             let changed = std::mem::take(&mut part.changed);
             part.add_unchanged(self.variable_names.iter().filter(|v| !changed.contains(*v)));
@@ -318,52 +351,51 @@ impl<'l> Translator<'l> {
             let comments: String =
                 comments(self.sources, section.span).iter().map(|line| format!("{line}\n")).collect();
             let action = definition(&format!("{comments}{head}{}", actor.parameter), &TlaFormula::And(part.formulas));
-            text.push_str(&action);
+            text.append(action.within(section.span));
         }
         if self.has_pc && (!self.is_uniprocess || actor.procedure.is_some()) {
             let labels = sections.iter().map(|s| format!("{}{}", s.label, actor.parameter));
-            let labels = TlaFormula::Plain(labels.collect::<Vec<_>>().join(" \\/ "));
-            text.push_str(&definition(&format!("{name}{}", actor.parameter), &labels));
+            let labels = TlaFormula::plain(labels.collect::<Vec<_>>().join(" \\/ "));
+            text.append(definition(&format!("{name}{}", actor.parameter), &labels));
         }
     }
 
     /// Returns the definition of the next-state relation `Next`, preceded by `Terminating` if that is needed.
-    fn next(&self) -> String {
+    fn next(&self) -> MappedText {
         if self.is_uniprocess && !self.has_pc {
             // The only action is already called `Next`.
-            return String::new();
+            return MappedText::default();
         }
         let mut all = Vec::new();
         if !self.lowered.procedures.is_empty() {
             let actor = self.context(None, None);
             let names = self.lowered.procedures.iter().map(|p| format!("{}{}", p.name, actor.parameter));
-            let names = TlaFormula::Plain(names.collect::<Vec<_>>().join(" \\/ "));
+            let names = TlaFormula::plain(names.collect::<Vec<_>>().join(" \\/ "));
             all.push(match self.is_uniprocess {
                 true => names,
-                false => TlaFormula::Scoped("\\E self \\in ProcSet :".to_owned(), Box::new(names)),
+                false => TlaFormula::Scoped("\\E self \\in ProcSet :".to_owned().into(), Box::new(names)),
             });
         }
         for process in &self.lowered.processes {
             match &process.selves {
                 Initial::Element(set) => {
                     let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
-                    all.push(TlaFormula::Plain(format!("\\E self \\in {} : {}(self)", cx.print(set), process.name)));
+                    let any = format!("\\E self \\in {} : {}(self)", cx.print(set), process.name);
+                    all.push(TlaFormula::at(any, set.span));
                 }
-                Initial::Value(_) => all.push(TlaFormula::Plain(process.name.to_string())),
-                Initial::None => all.extend(process.sections.iter().map(|s| TlaFormula::Plain(s.label.to_string()))),
+                Initial::Value(_) => all.push(TlaFormula::plain(process.name.to_string())),
+                Initial::None => all.extend(process.sections.iter().map(|s| TlaFormula::plain(s.label.to_string()))),
             }
         }
         if !self.may_terminate() || self.lowered.model.end_is_deadlock {
             return definition("Next", &TlaFormula::Or(all));
         }
-        let stutter = [TlaFormula::Plain(self.all_done().to_owned()), TlaFormula::Plain("UNCHANGED vars".to_owned())];
-        all.push(TlaFormula::Plain("Terminating".to_owned()));
-        let comment = "\n\\* What has ended is no deadlock.";
-        format!(
-            "{comment}{}{}",
-            definition("Terminating", &TlaFormula::And(stutter.into())),
-            definition("Next", &TlaFormula::Or(all))
-        )
+        let stutter = [TlaFormula::plain(self.all_done().to_owned()), TlaFormula::plain("UNCHANGED vars".to_owned())];
+        all.push(TlaFormula::plain("Terminating".to_owned()));
+        let mut text = MappedText::from("\n\\* What has ended is no deadlock.".to_owned());
+        text.append(definition("Terminating", &TlaFormula::And(stutter.into())));
+        text.append(definition("Next", &TlaFormula::Or(all)));
+        text
     }
 
     /// Returns the state predicate that holds once every process has terminated.
@@ -379,6 +411,14 @@ impl<'l> Translator<'l> {
     fn may_terminate(&self) -> bool {
         let ends = |p: &LoweredProcess| p.sections.iter().any(|s| jumps(&s.block).contains(&Some(&Jump::Done)));
         self.has_pc && self.lowered.processes.iter().all(ends)
+    }
+}
+
+/// Returns the location of an initializer's expression.
+fn origin(initial: &Initial) -> Option<Span> {
+    match initial {
+        Initial::Value(e) | Initial::Element(e) => Some(e.span),
+        Initial::None => None,
     }
 }
 
@@ -405,21 +445,21 @@ fn init_per_process(name: &str, set: Option<&str>, value: &str) -> String {
 }
 
 /// Returns a `VARIABLES` declaration, or the empty string if `variables` is empty.
-fn declare(variables: &[Symbol]) -> String {
-    let mut text = String::new();
+fn declare(variables: &[Symbol]) -> MappedText {
+    let mut text = MappedText::default();
     if !variables.is_empty() {
         text.push_str("\nVARIABLES ");
-        TlaFormula::Plain(variables.join(", ")).write(&mut text);
-        text.push('\n');
+        TlaFormula::plain(variables.join(", ")).write(&mut text);
+        text.push_str("\n");
     }
     text
 }
 
 /// Returns the definition `head == body`, preceded by a blank line.
-fn definition(head: &str, body: &TlaFormula) -> String {
-    let mut text = format!("\n{head} ==");
+fn definition(head: &str, body: &TlaFormula) -> MappedText {
+    let mut text = MappedText::from(format!("\n{head} =="));
     text.push_str(if body.is_short() { " " } else { "\n  " });
     body.write(&mut text);
-    text.push('\n');
+    text.push_str("\n");
     text
 }

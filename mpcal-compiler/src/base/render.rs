@@ -24,7 +24,10 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
     let primary = AnnotationKind::Primary.span(range(sources, d.primary.span));
     let primary = if d.primary.text.is_empty() { primary } else { primary.label(&d.primary.text[..]) };
     let mut main = snippet(sources, d.primary.span).annotation(primary);
-    let place = |span: Span| (std::ptr::from_ref(sources.file(span)), sources.file(span).part(span.start));
+    let place = |span: Span| {
+        let source = sources.file(span);
+        (std::ptr::from_ref(source), source.part(source.origin(span).start))
+    };
     let (here, elsewhere): (Vec<_>, Vec<_>) = d.further.iter().partition(|a| place(a.span) == place(d.primary.span));
     for a in here {
         main = main.annotation(AnnotationKind::Context.span(range(sources, a.span)).label(&a.text[..]));
@@ -43,7 +46,7 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
 /// Returns the part of a file in which `span` starts, with the line numbers of the user's file.
 fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
     let source = sources.file(span);
-    let SourcePart { bytes, first_line } = source.part(span.start);
+    let SourcePart { bytes, first_line } = source.part(source.origin(span).start);
     let path = if first_line.is_some() { source.path.clone() } else { format!("the translation of {}", source.path) };
     Snippet::source(&source.text[bytes]).line_start(first_line.unwrap_or(1)).path(path).fold(true)
 }
@@ -51,6 +54,7 @@ fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
 /// Returns the bytes of `span` within its [`snippet`].
 fn range(sources: &Sources, span: Span) -> Range<usize> {
     let source = sources.file(span);
+    let span = source.origin(span);
     let (part, range) = (source.part(span.start).bytes, source.range(span));
     range.start - part.start..range.end.min(part.end) - part.start
 }

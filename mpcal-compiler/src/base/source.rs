@@ -4,11 +4,13 @@
 //! [`Span`] therefore identifies its file, and a problem in an extended module is reported in that module.
 
 mod encoding;
+mod source_map;
 
 use std::ops::Range;
 use std::sync::Arc;
 
 pub use encoding::DecodeError;
+pub(crate) use source_map::{MappedText, Mapping};
 
 /// A range of byte positions, `start..end`, within one source file.
 ///
@@ -59,6 +61,8 @@ pub struct Source {
     legacy: Vec<usize>,
     /// The lines of `text` that are not in the user's file, such as a translation that was made in memory.
     generated: Option<GeneratedLines>,
+    /// The source map of a translation that was made in memory. Its origins are offsets in `text`.
+    mappings: Vec<Mapping>,
 }
 
 /// A run of generated lines that replaces some lines of a file. Lines are counted from 0.
@@ -84,7 +88,16 @@ impl Source {
     pub(crate) fn from_text(path: String, text: String, keeps_returns: fn(&Self) -> bool) -> Self {
         let ends = text.match_indices(['\n', '\r']).map(|(at, _)| at).filter(|at| !text[*at..].starts_with("\r\n"));
         let line_starts = std::iter::once(0).chain(ends.map(|at| at as u32 + 1)).collect();
-        let source = Self { path, text, base: 0, line_starts, original: None, legacy: Vec::new(), generated: None };
+        let source = Self {
+            path,
+            text,
+            base: 0,
+            line_starts,
+            original: None,
+            legacy: Vec::new(),
+            generated: None,
+            mappings: Vec::new(),
+        };
         match encoding::replace_lone_returns(&source.text) {
             Some(text) if !keeps_returns(&source) => {
                 Self { text, original: Some(source.text.into_bytes().into()), ..source }
@@ -196,8 +209,10 @@ impl Source {
     }
 
     /// Returns the line of a position in the user's file, counted from 0, and the text of that line before the
-    /// position. A position in generated text maps to the start of the line at which that text was inserted.
+    /// position. A position in generated text maps to its [origin](Self::origin), or else to the start of the line at
+    /// which that text was inserted.
     fn line_and_prefix(&self, at: u32) -> (usize, &str) {
+        let at = self.origin(Span { start: at, end: at }).start;
         let line = self.line_index(at);
         let end = self.range(Span { start: at, end: at }).start;
         let before = &self.text[(self.line_starts[line] as usize).min(end)..end];

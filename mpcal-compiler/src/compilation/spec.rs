@@ -171,9 +171,8 @@ impl Translator<'_> {
         }
         let options = Options { on_this_thread: true, ..Options::default() };
         let compilation = Compilation::with_reader(source.clone(), self.reader, options);
-        if let (Some(text), Some(definitions)) = (compilation.rewritten_tla(), compilation.tla()) {
+        if let (Some(source), Some(definitions)) = (compilation.translated_source(), compilation.tla()) {
             let needs_tlc = ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used));
-            let source = Source::new(source.path.clone(), text).generated_from(&source);
             return Translated { source, has_algorithm, needs_tlc };
         }
         // A block without processes has no translation, but the rest of its module can still be used.

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::{on_stack, Compilation};
 use crate::back::pluscal::{self, Translation};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::base::source::Source;
+use crate::base::source::{MappedText, Source};
 use crate::ir::origins::Origins;
 use crate::ir::trees::Trees;
 use crate::middle::infer::TypedModel;
@@ -55,12 +55,16 @@ impl Compilation {
     /// They have the same states as the definitions that `pcal.trans` would generate from the PlusCal translation.
     #[must_use]
     pub fn tla(&self) -> Option<&str> {
+        self.mapped_tla().map(|tla| tla.text.as_str())
+    }
+
+    fn mapped_tla(&self) -> Option<&MappedText> {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
             crate::back::tla::translate(&self.sources, file, modules, self.normal()?, out)
         };
-        self.memoize(&self.tla, find).ok().map(String::as_str)
+        self.memoize(&self.tla, find).ok()
     }
 
     /// Returns the text of the model's file with its TLA+ translation, [`tla`](Self::tla), inserted. The translation
@@ -73,6 +77,18 @@ impl Compilation {
             region::replace_region(self.sources.model(), region::TLA, block, &(checksum + self.tla()?), out)
         };
         self.memoize(&self.rewritten_tla, find).ok().map(String::as_str)
+    }
+
+    /// Returns [`rewritten_tla`](Self::rewritten_tla) as a source that reports its positions in the terms of the
+    /// model's file.
+    #[cfg(feature = "interpret")]
+    pub(super) fn translated_source(&self) -> Option<Source> {
+        let original = self.sources.model();
+        let source = Source::new(original.path.clone(), self.rewritten_tla()?).generated_from(original);
+        Some(match region::find_region(&source, region::TLA) {
+            Some(bytes) => source.with_source_map(original, self.mapped_tla()?, bytes),
+            None => source,
+        })
     }
 
     /// Returns `true` if the caller has obtained a file with a new TLA+ translation, so that the old one is irrelevant.

@@ -209,6 +209,7 @@ fn grouped(number: u64) -> String {
 /// Returns the module of `span`, and the line and column of its first and of its last character.
 pub(super) fn extent(sources: &Sources, span: Span) -> (&str, [usize; 4]) {
     let file = sources.file(span);
+    let span = file.origin(span);
     let ((line, column), (end_line, after)) = (file.line_column(span.start), file.line_column(span.end));
     (file.file_name().trim_end_matches(".tla"), [line, column, end_line, after.saturating_sub(1).max(1)])
 }

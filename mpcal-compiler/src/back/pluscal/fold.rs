@@ -155,7 +155,7 @@ impl Stager<'_> {
             let name = self.fresh("now").text.to_string();
             let (kind, value) =
                 if last { (BindingKind::Choice, set) } else { (BindingKind::Strict, format!("{{{set}}}")) };
-            bindings.push(PrintedBinding { name: name.clone(), kind, value });
+            bindings.push(PrintedBinding { name: name.clone(), kind, value, origin: None });
             now = name;
         }
         self.map_to_fields(&fields, env, &now);

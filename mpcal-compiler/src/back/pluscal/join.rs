@@ -52,7 +52,7 @@ impl Stager<'_> {
         };
         let mut arms: Vec<_> = step.inner().into_iter().map(arm).collect();
         let Step::If(condition, ..) = step else { return vec![PlusCalStatement::Either(arms)] };
-        vec![PlusCalStatement::If(self.print(env, condition), arms.remove(0), arms.remove(0))]
+        vec![PlusCalStatement::If(self.print(env, condition), arms.remove(0), arms.remove(0), condition.span)]
     }
 
     /// Returns the statements that end one branch of an `if` or `either`.

@@ -8,15 +8,16 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;
 
-/// A statement of the generated PlusCal algorithm. Its expressions are already printed as text.
+/// A statement of the generated PlusCal algorithm. Its expressions are already printed as text. A span is
+/// the location in the model of the expression beside it.
 #[derive(Clone, Debug)]
 pub(crate) enum PlusCalStatement {
     /// An `await e` statement.
-    Await(String),
+    Await(String, Span),
     /// An `assert e` statement, with the location of the assertion in the model.
     Assert(String, Span),
     /// A `print e` statement.
-    Print(String),
+    Print(String, Span),
     /// A `skip` statement.
     Skip,
     /// One or more simultaneous assignments: `x := e || y[i] := f`.
@@ -29,7 +30,7 @@ pub(crate) enum PlusCalStatement {
     /// A `with (name = value) { … }` or `with (name \in set) { … }` statement.
     With(PrintedBinding, Vec<PlusCalStatement>),
     /// An `if (c) { … } else { … }` statement.
-    If(String, Vec<PlusCalStatement>, Vec<PlusCalStatement>),
+    If(String, Vec<PlusCalStatement>, Vec<PlusCalStatement>, Span),
     /// An `either { … } or { … }` statement.
     Either(Vec<Vec<PlusCalStatement>>),
     /// A `while (c) { … }` loop.
@@ -57,6 +58,8 @@ pub(crate) struct Assignment {
     /// The indices and fields after the variable, such as `[i]`. The path is empty if the whole variable is assigned.
     pub(crate) path: String,
     pub(crate) value: String,
+    /// The location of the assignment in the model, or `None` if it does not stem from exactly one statement.
+    pub(crate) origin: Option<Span>,
 }
 
 /// A procedure call, such as `call P(e, f)`.
@@ -65,7 +68,8 @@ pub(crate) struct Call {
     /// The index of the callee in `LoweredAlgorithm::procedures`.
     pub(crate) procedure: usize,
     pub(crate) name: Symbol,
-    pub(crate) arguments: Vec<String>,
+    /// The arguments, each with its location in the model.
+    pub(crate) arguments: Vec<(String, Span)>,
     /// The assignments that initialize the callee's local variables.
     ///
     /// Only TLA+ output prints them. In PlusCal, the procedure's declaration has the initializers.
@@ -97,14 +101,16 @@ pub(crate) struct PrintedBinding {
     pub(crate) name: String,
     pub(crate) kind: BindingKind,
     pub(crate) value: String,
+    /// The location of the value in the model, or `None` if it does not stem from exactly one statement.
+    pub(crate) origin: Option<Span>,
 }
 
 impl PrintedBinding {
     /// Creates a strict or lazy binding of `name` to a single value.
-    pub(crate) fn of_value(name: &str, value: String, is_strict: bool) -> Self {
+    pub(crate) fn of_value(name: &str, value: String, is_strict: bool, origin: Option<Span>) -> Self {
         let (kind, value) =
             if is_strict { (BindingKind::Strict, format!("{{{value}}}")) } else { (BindingKind::Lazy, value) };
-        Self { name: name.to_owned(), kind, value }
+        Self { name: name.to_owned(), kind, value, origin }
     }
 }
 
@@ -118,16 +124,16 @@ impl PlusCalStatement {
     pub(crate) fn depth(list: &[PlusCalStatement]) -> usize {
         list.iter()
             .map(|s| match s {
-                PlusCalStatement::Await(_)
+                PlusCalStatement::Await(..)
                 | PlusCalStatement::Assert(..)
-                | PlusCalStatement::Print(_)
+                | PlusCalStatement::Print(..)
                 | PlusCalStatement::Skip => 0,
                 PlusCalStatement::Assign(_)
                 | PlusCalStatement::Call(..)
                 | PlusCalStatement::Exit(_)
                 | PlusCalStatement::Continue { .. } => 0,
                 PlusCalStatement::With(_, inside) => 1 + Self::depth(inside),
-                PlusCalStatement::If(_, a, b) | PlusCalStatement::Join { rest: a, branches: b, .. } => {
+                PlusCalStatement::If(_, a, b, _) | PlusCalStatement::Join { rest: a, branches: b, .. } => {
                     1 + Self::depth(a).max(Self::depth(b))
                 }
                 PlusCalStatement::Either(arms) => 1 + arms.iter().map(|a| Self::depth(a)).max().unwrap_or(0),
@@ -142,14 +148,14 @@ impl PlusCalStatement {
     fn mentions(&self, name: &str) -> bool {
         let inside = |list: &[PlusCalStatement]| list.iter().any(|s| s.mentions(name));
         match self {
-            PlusCalStatement::Await(e) | PlusCalStatement::Assert(e, _) | PlusCalStatement::Print(e) => {
+            PlusCalStatement::Await(e, _) | PlusCalStatement::Assert(e, _) | PlusCalStatement::Print(e, _) => {
                 has_word(e, name)
             }
             PlusCalStatement::Assign(all) => all.iter().any(|a| has_word(&a.path, name) || has_word(&a.value, name)),
-            PlusCalStatement::Call(call, _) => call.arguments.iter().any(|e| has_word(e, name)),
+            PlusCalStatement::Call(call, _) => call.arguments.iter().any(|(e, _)| has_word(e, name)),
             PlusCalStatement::Skip | PlusCalStatement::Exit(_) => false,
             PlusCalStatement::With(b, list) => has_word(&b.value, name) || inside(list),
-            PlusCalStatement::If(c, a, b) => has_word(c, name) || inside(a) || inside(b),
+            PlusCalStatement::If(c, a, b, _) => has_word(c, name) || inside(a) || inside(b),
             PlusCalStatement::Either(arms) => arms.iter().any(|a| inside(a)),
             PlusCalStatement::While(c, list) => has_word(c, name) || inside(list),
             PlusCalStatement::Labelled(_, _, list) => inside(list),
@@ -189,7 +195,7 @@ pub(crate) fn fall_through(list: &mut Vec<PlusCalStatement>, next: &SectionExit)
         Some(PlusCalStatement::Exit(exit)) if exit == next => drop(list.pop()),
         Some(PlusCalStatement::Call(_, exit)) if exit.as_ref() == Some(next) => *exit = None,
         Some(PlusCalStatement::With(_, inside)) => fall_through(inside, next),
-        Some(PlusCalStatement::If(_, a, b)) => {
+        Some(PlusCalStatement::If(_, a, b, _)) => {
             fall_through(a, next);
             fall_through(b, next);
         }
@@ -308,9 +314,9 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
     }
     for s in list {
         match s {
-            PlusCalStatement::Await(e) => wrap(&format!("{pad}await {e};"), out),
+            PlusCalStatement::Await(e, _) => wrap(&format!("{pad}await {e};"), out),
             PlusCalStatement::Assert(e, _) => wrap(&format!("{pad}assert {e};"), out),
-            PlusCalStatement::Print(e) => wrap(&format!("{pad}print {e};"), out),
+            PlusCalStatement::Print(e, _) => wrap(&format!("{pad}print {e};"), out),
             PlusCalStatement::Join { .. } | PlusCalStatement::Continue { .. } => {
                 unreachable!("joins are only made for TLA+")
             }
@@ -320,6 +326,7 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
                 wrap(&format!("{pad}{};", all.join(" || ")), out);
             }
             PlusCalStatement::Call(Call { name, arguments, .. }, exit) => {
+                let arguments: Vec<_> = arguments.iter().map(|(text, _)| text.as_str()).collect();
                 wrap(&format!("{pad}call {name}({});", arguments.join(", ")), out);
                 exit.iter().for_each(|exit| write_exit(exit, &pad, out));
             }
@@ -379,7 +386,7 @@ fn write_exit(exit: &SectionExit, pad: &str, out: &mut String) {
 
 /// Prints an `if` statement after the prefix `start`, flattening nested `if`s into an `else if` chain.
 fn write_if(s: &PlusCalStatement, start: &str, depth: usize, out: &mut String) {
-    let PlusCalStatement::If(c, a, b) = s else { return };
+    let PlusCalStatement::If(c, a, b, _) = s else { return };
     let pad = "  ".repeat(depth);
     wrap(&format!("{start}if ({c}) {{"), out);
     write(a, depth + 1, out);

@@ -9,6 +9,7 @@ use super::layout::{with, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lookahead::{assigned_variables, mentions, SectionRemainder};
 use super::lower::TargetLanguage;
 use super::stage::{Continuation, Stager, StagingEnv};
+use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
@@ -49,7 +50,7 @@ impl Stager<'_> {
             });
             let condition = named.unwrap_or(condition);
             let (a, b) = (self.branch(a, &[a, b], &later, &old), self.branch(b, &[a, b], &later, &old));
-            inside.push(PlusCalStatement::If(condition, a, b));
+            inside.push(PlusCalStatement::If(condition, a, b, c.span));
             self.mark_all_assigned(env, &[std::slice::from_ref(residual)]);
         }
         inside.extend(self.continue_with(continuation));
@@ -79,9 +80,9 @@ impl Stager<'_> {
                 env.names.bounds.insert(*bound, text);
             }
             Step::Let { bound, value, .. } => {
-                let value = self.print(env, value);
+                let text = self.print(env, value);
                 let name = self.bind(env, *bound);
-                line.push(FlatItem::lazy(&name, value));
+                line.push(FlatItem::lazy(&name, text).at(value.span));
             }
             Step::Pick { bound, set } => {
                 let set = self.print(env, set);
@@ -91,33 +92,33 @@ impl Stager<'_> {
                 line.push(FlatItem::element(&name, set));
             }
             Step::Await(e) => {
-                line.push(FlatItem::Statement(PlusCalStatement::Await(guarded(guard, &self.text(env, e)))))
+                line.push(FlatItem::Statement(PlusCalStatement::Await(guarded(guard, &self.text(env, e)), e.span)));
             }
             Step::Assert(e) => {
                 line.push(FlatItem::Statement(PlusCalStatement::Assert(guarded(guard, &self.text(env, e)), e.span)));
             }
             Step::Print(e) => {
-                let print = PlusCalStatement::Print(self.print(env, e));
+                let print = PlusCalStatement::Print(self.print(env, e), e.span);
                 line.push(FlatItem::Statement(match guard {
                     None => print,
-                    Some(g) => PlusCalStatement::If(g.text.to_string(), vec![print], Vec::new()),
+                    Some(g) => PlusCalStatement::If(g.text.to_string(), vec![print], Vec::new(), e.span),
                 }));
             }
             Step::Assign { variable, path, value, .. } if path.is_empty() && is_name_or_literal(value) => {
                 let text = self.text(env, value).as_operand(ATOM);
                 self.set_pending(env, *variable, ExprText::atom(text));
             }
-            Step::Assign { variable, path, value, .. } => {
+            Step::Assign { variable, path, value, span, .. } => {
                 let value = self.new_value(env, *variable, path, value);
                 let name = self.stage(env, *variable);
-                line.push(FlatItem::lazy(&name, value));
+                line.push(FlatItem::lazy(&name, value).at(*span));
             }
             Step::If(c, a, b) => {
                 let condition = self.name_condition(env, c, line);
                 let negated = ExprText { text: format!("~{}", condition.as_operand(16)).into(), precedence: 4 };
                 let arms = [(conjoin(guard, &condition), &a[..]), (conjoin(guard, &negated), &b[..])];
                 let tests = vec![condition.text.to_string()];
-                self.flatten_arms(&arms, &tests, guard, env, line);
+                self.flatten_arms(&arms, &tests, Some(c.span), guard, env, line);
             }
             Step::Either(arms) => {
                 let name = self.fresh("branch");
@@ -133,7 +134,7 @@ impl Stager<'_> {
                         (conjoin(guard, &test), &a[..])
                     })
                     .collect();
-                self.flatten_arms(&arms, &tests, guard, env, line);
+                self.flatten_arms(&arms, &tests, None, guard, env, line);
             }
             Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {}
         }
@@ -147,7 +148,7 @@ impl Stager<'_> {
             return text;
         }
         let name = self.fresh("condition");
-        line.push(FlatItem::lazy(&name, text.text.to_string()));
+        line.push(FlatItem::lazy(&name, text.text.to_string()).at(c.span));
         name
     }
 
@@ -155,11 +156,12 @@ impl Stager<'_> {
     /// `arms` holds the condition under which a branch runs, and the steps of that branch.
     ///
     /// Each assigned variable then gets one binding, which selects the value from the branch that ran. `tests` holds
-    /// the conditions for that selection, one for each branch except the last.
+    /// the conditions for that selection, one for each branch except the last, and `origin` their location in the model.
     fn flatten_arms(
         &mut self,
         arms: &[(ExprText, &[Step])],
         tests: &[String],
+        origin: Option<Span>,
         guard: Option<&ExprText>,
         env: &mut StagingEnv,
         line: &mut Vec<FlatItem>,
@@ -186,11 +188,12 @@ impl Stager<'_> {
             }
             let name = self.stage(env, variable);
             // If the guard is false, the value must not be evaluated, so the binding stays lazy.
-            line.push(if guard.is_some() {
+            let item = if guard.is_some() {
                 FlatItem::lazy(&name, value)
             } else {
                 FlatItem::strict(&name, format!("{{{value}}}"))
-            });
+            };
+            line.push(item.at(origin));
         }
     }
 }
@@ -235,20 +238,28 @@ pub(super) enum FlatItem {
 }
 
 impl FlatItem {
+    /// Sets the location in the model of a binding's value.
+    fn at(self, origin: impl Into<Option<Span>>) -> Self {
+        match self {
+            Self::Bind(binding) => Self::Bind(PrintedBinding { origin: origin.into(), ..binding }),
+            Self::Statement(_) => self,
+        }
+    }
+
     pub(super) fn lazy(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Lazy, value })
+        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Lazy, value, origin: None })
     }
 
     /// Creates a strict binding, `name \in {e}`, which TLC evaluates exactly once. `value` is the text of the singleton
     /// set, including its braces.
     pub(super) fn strict(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Strict, value })
+        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Strict, value, origin: None })
     }
 
     /// Creates the binding `with (name \in value)`, which chooses any element of a set. `value` is the TLA+ text of the
     /// set.
     pub(super) fn element(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Choice, value })
+        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Choice, value, origin: None })
     }
 }
 

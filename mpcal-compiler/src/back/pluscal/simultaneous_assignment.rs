@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use super::layout::{Assignment, PlusCalStatement};
 use super::lookahead::SectionRemainder;
 use super::stage::{Stager, StagingEnv};
+use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 
@@ -17,6 +18,7 @@ struct AssignmentPart<'s> {
     variable: VariableId,
     path: &'s [PathStep],
     value: &'s Expr,
+    span: Span,
 }
 
 impl Stager<'_> {
@@ -54,9 +56,9 @@ impl Stager<'_> {
             old.names.bounds.insert(bound, text);
         }
         let p = self.printer(&old);
-        let assignment = |AssignmentPart { variable, path, value }: &AssignmentPart<'_>| {
+        let assignment = |AssignmentPart { variable, path, value, span }: &AssignmentPart<'_>| {
             let name = self.target_name(*variable);
-            Assignment { variable: *variable, name, path: p.path(path), value: p.print(value) }
+            Assignment { variable: *variable, name, path: p.path(path), value: p.print(value), origin: Some(*span) }
         };
         let list = parts.iter().map(assignment).collect();
         parts.iter().for_each(|part| self.mark_assigned(env, part.variable));
@@ -101,10 +103,10 @@ fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
 /// a step that updates it with `EXCEPT`.
 fn match_assignment(steps: &[Step]) -> Option<(AssignmentPart<'_>, Option<u32>, usize)> {
     match steps {
-        [Step::Assign { variable, path, value, group, .. }, ..] => {
-            Some((AssignmentPart { variable: *variable, path, value }, *group, 1))
+        [Step::Assign { variable, path, value, group, span }, ..] => {
+            Some((AssignmentPart { variable: *variable, path, value, span: *span }, *group, 1))
         }
-        [Step::Let { bound, value: whole, author: false }, Step::Assign { variable, path, value, group, .. }, ..] => {
+        [Step::Let { bound, value: whole, author: false }, Step::Assign { variable, path, value, group, span }, ..] => {
             let is_whole = matches!(whole.kind, ExprKind::Variable(v) if v == *variable) && path.is_empty();
             let ExprKind::Except(base, updates) = &value.kind else { return None };
             let ([update], true) = (&updates[..], is_whole) else { return None };
@@ -112,7 +114,7 @@ fn match_assignment(steps: &[Step]) -> Option<(AssignmentPart<'_>, Option<u32>, 
             let is_base = matches!(base.kind, ExprKind::Bound(b) if b == *bound);
             let plain = is_base && !uses(&update.value, update.at) && !uses(&update.value, *bound);
             plain.then_some((
-                AssignmentPart { variable: *variable, path: &update.path, value: &update.value },
+                AssignmentPart { variable: *variable, path: &update.path, value: &update.value, span: *span },
                 *group,
                 2,
             ))

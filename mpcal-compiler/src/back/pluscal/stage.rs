@@ -22,6 +22,7 @@ use super::layout::{with, Assignment, BindingKind, Call, PlusCalStatement, Print
 use super::lookahead::{assigned_variables, next_step_overwrites, SectionRemainder};
 use super::lower::{LoweredAlgorithm, LoweredProcedure, TargetLanguage};
 use super::merge::is_name_or_literal;
+use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Step};
 use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Initial, PathStep, VariableId};
@@ -214,7 +215,7 @@ impl Stager<'_> {
         for v in variables {
             let value = env.pending[&v].text.to_string();
             if !self.lowered.read_temporaries.contains(&v) {
-                list.push(self.assignment(v, String::new(), value));
+                list.push(self.assignment(v, String::new(), value, None));
             }
             self.mark_assigned(env, v);
         }
@@ -240,10 +241,10 @@ impl Stager<'_> {
                     ExprKind::Bool(false) => return self.block(b, env),
                     _ => {}
                 }
-                let c = self.print(&env, c);
+                let condition = self.print(&env, c);
                 let a = self.block(a, env.clone());
                 let b = self.block(b, env);
-                return vec![PlusCalStatement::If(c, a, b)];
+                return vec![PlusCalStatement::If(condition, a, b, c.span)];
             }
             End::Either(arms) => {
                 return vec![PlusCalStatement::Either(arms.iter().map(|a| self.block(a, env.clone())).collect())]
@@ -260,7 +261,7 @@ impl Stager<'_> {
             End::Call(procedure, arguments, to) => {
                 let arguments: Vec<_> = arguments
                     .iter()
-                    .filter_map(|a| if let Argument::Value(e) = a { Some(self.print(&env, e)) } else { None })
+                    .filter_map(|a| if let Argument::Value(e) = a { Some((self.print(&env, e), e.span)) } else { None })
                     .collect();
                 let callee = &self.lowered.procedures[procedure.index()];
                 let is_self_tail_call = to.is_none() && Some(procedure.index()) == self.procedure;
@@ -301,12 +302,12 @@ impl Stager<'_> {
     /// declaration order.
     fn initialize_locals(&self, procedure: &LoweredProcedure, env: &mut StagingEnv) -> Vec<Assignment> {
         let initial = |v: &VariableId| {
-            let value = match &self.lowered.model.variable(*v).initial {
-                Initial::Value(e) => self.print(env, e),
-                Initial::None | Initial::Element(_) => "defaultInitValue".to_owned(),
+            let (value, origin) = match &self.lowered.model.variable(*v).initial {
+                Initial::Value(e) => (self.print(env, e), Some(e.span)),
+                Initial::None | Initial::Element(_) => ("defaultInitValue".to_owned(), None),
             };
             self.mark_assigned(env, *v);
-            self.assignment(*v, String::new(), value)
+            self.assignment(*v, String::new(), value, origin)
         };
         procedure.variables.iter().map(initial).collect()
     }
@@ -322,6 +323,8 @@ impl Stager<'_> {
     ) -> Vec<PlusCalStatement> {
         let mut out = Vec::new();
         let mut done = 0;
+        // `true` if the next step will contain the value of an earlier assignment, and so stand for both statements.
+        let mut has_inlined = false;
         for (n, step) in steps.iter().enumerate() {
             if n < done {
                 continue;
@@ -338,26 +341,25 @@ impl Stager<'_> {
                         continue;
                     }
                     let is_strict = self.is_strict(*bound, value, &rest_of);
-                    let value = self.print(&env, value);
+                    let text = self.print(&env, value);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    out.extend(with(PrintedBinding::of_value(&name.text, value, is_strict), inside));
+                    out.extend(with(PrintedBinding::of_value(&name.text, text, is_strict, Some(value.span)), inside));
                     return out;
                 }
                 Step::Pick { bound, set } => {
                     let value = self.print(&env, set);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    out.extend(with(
-                        PrintedBinding { name: name.text.to_string(), kind: BindingKind::Choice, value },
-                        inside,
-                    ));
+                    let (name, kind, origin) = (name.text.to_string(), BindingKind::Choice, Some(set.span));
+                    out.extend(with(PrintedBinding { name, kind, value, origin }, inside));
                     return out;
                 }
-                Step::Await(e) => out.push(PlusCalStatement::Await(self.print(&env, e))),
+                Step::Await(e) => out.push(PlusCalStatement::Await(self.print(&env, e), e.span)),
                 Step::Assert(e) => out.push(PlusCalStatement::Assert(self.print(&env, e), e.span)),
-                Step::Print(e) => out.push(PlusCalStatement::Print(self.print(&env, e))),
-                Step::Assign { variable, path, value, .. } => {
+                Step::Print(e) => out.push(PlusCalStatement::Print(self.print(&env, e), e.span)),
+                Step::Assign { variable, path, value, span, .. } => {
+                    let origin = (!std::mem::take(&mut has_inlined)).then_some(*span);
                     let staged = self.lowered.read_temporaries.contains(variable) || self.restored.contains(variable);
                     if staged || rest_of.assigns(*variable) {
                         if next_step_overwrites(steps.get(n + 1), *variable) {
@@ -368,6 +370,7 @@ impl Stager<'_> {
                                 false => self.new_value(&env, *variable, path, value),
                             };
                             if text.len() < INLINE_LENGTH_LIMIT {
+                                has_inlined = origin.is_none() || !path.is_empty() || !is_name_or_literal(value);
                                 self.set_pending(&mut env, *variable, ExprText::atom(text));
                                 continue;
                             }
@@ -387,15 +390,15 @@ impl Stager<'_> {
                         let value = self.new_value(&env, *variable, path, value);
                         let name = self.stage(&mut env, *variable);
                         let inside = self.list(&steps[n + 1..], rest, env, after);
-                        out.extend(with(PrintedBinding::of_value(&name.text, value, is_strict), inside));
+                        out.extend(with(PrintedBinding::of_value(&name.text, value, is_strict, origin), inside));
                         return out;
                     }
-                    out.push(self.final_assignment(&mut env, *variable, path, value));
+                    out.push(self.final_assignment(&mut env, *variable, path, value, origin));
                 }
                 Step::If(c, a, b) => {
                     if let Some((variable, yielded)) = self.as_yield_expr(&env, std::slice::from_ref(step)) {
                         let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
-                        out.extend(self.bind_yield_expr(variable, yielded, continuation));
+                        out.extend(self.bind_yield_expr(variable, yielded, Some(c.span), continuation));
                         return out;
                     }
                     if self.must_merge(&[a, b], &rest_of) {
@@ -407,7 +410,7 @@ impl Stager<'_> {
                     let a = self.branch(a, &[a, b], &rest_of, &env);
                     let b = self.branch(b, &[&steps[n..=n]], &rest_of, &env);
                     if !(a.is_empty() && b.is_empty()) {
-                        out.push(PlusCalStatement::If(condition, a, b));
+                        out.push(PlusCalStatement::If(condition, a, b, c.span));
                     }
                     self.mark_all_assigned(&mut env, &[&steps[n..=n]]);
                 }
@@ -415,7 +418,7 @@ impl Stager<'_> {
                     let lists: Vec<&[Step]> = arms.iter().map(|a| &a[..]).collect();
                     if let Some((variable, yielded)) = self.as_yield_expr(&env, std::slice::from_ref(step)) {
                         let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
-                        out.extend(self.bind_yield_expr(variable, yielded, continuation));
+                        out.extend(self.bind_yield_expr(variable, yielded, None, continuation));
                         return out;
                     }
                     if self.must_merge(&lists, &rest_of) {
@@ -452,6 +455,7 @@ impl Stager<'_> {
         variable: VariableId,
         path: &[PathStep],
         value: &Expr,
+        origin: Option<Span>,
     ) -> PlusCalStatement {
         let name = self.target_name(variable);
         if let (true, false, ExprKind::Except(base, updates)) =
@@ -461,7 +465,7 @@ impl Stager<'_> {
             if let ([update], true) = (&updates[..], self.print(env, base) == *name) {
                 let at = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == update.at);
                 if !update.value.any(&mut |e| at(e)) {
-                    return self.final_assignment(env, variable, &update.path, &update.value);
+                    return self.final_assignment(env, variable, &update.path, &update.value, origin);
                 }
             }
         }
@@ -472,11 +476,11 @@ impl Stager<'_> {
             (p.path(path), p.print(value))
         };
         self.mark_assigned(env, variable);
-        PlusCalStatement::Assign(vec![self.assignment(variable, path, value)])
+        PlusCalStatement::Assign(vec![self.assignment(variable, path, value, origin)])
     }
 
-    fn assignment(&self, variable: VariableId, path: String, value: String) -> Assignment {
-        Assignment { variable, name: self.target_name(variable), path, value }
+    fn assignment(&self, variable: VariableId, path: String, value: String, origin: Option<Span>) -> Assignment {
+        Assignment { variable, name: self.target_name(variable), path, value, origin }
     }
 
     /// Returns `true` if an `if` or `either` cannot be printed as an ordinary branching statement. `lists` holds its

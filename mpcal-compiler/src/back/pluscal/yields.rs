@@ -4,6 +4,7 @@
 use super::layout::{with, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lower::TargetLanguage;
 use super::stage::{Continuation, Stager, StagingEnv};
+use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::VariableId;
 
@@ -61,11 +62,12 @@ impl Stager<'_> {
 
     /// Emits a `with` statement that binds a fresh name to `yielded`, the value of a read through a mapping macro. The
     /// rest of the critical section (`continuation`) goes inside the `with`, and uses that name in place of the
-    /// temporary `variable`.
+    /// temporary `variable`. `origin` is the location at which errors in `yielded` are reported.
     pub(super) fn bind_yield_expr(
         &mut self,
         variable: VariableId,
         yielded: YieldExpr,
+        origin: Option<Span>,
         mut continuation: Continuation<'_, '_>,
     ) -> Vec<PlusCalStatement> {
         let name = self.stage(&mut continuation.env, variable);
@@ -74,7 +76,7 @@ impl Stager<'_> {
             YieldExpr::Value(value) => (BindingKind::Lazy, value),
             YieldExpr::Set(set) => (BindingKind::Choice, set),
         };
-        with(PrintedBinding { name: name.text.to_string(), kind, value }, inside)
+        with(PrintedBinding { name: name.text.to_string(), kind, value, origin }, inside)
     }
 }
 

@@ -6,6 +6,7 @@ use super::super::pluscal::expr::ExprPrinter;
 use super::super::pluscal::lower::LoweredAlgorithm;
 use super::super::tla::formula::TlaFormula;
 use super::{definition, ActionContext, Translator};
+use crate::base::source::MappedText;
 use crate::ir::normal::{End, Section};
 use crate::ir::resolved::Initial;
 use crate::syntax::ast::Fairness;
@@ -14,9 +15,9 @@ impl Translator<'_> {
     /// Returns the definition of `Spec`, followed by that of `Termination` if the algorithm may terminate.
     ///
     /// `is_fair` adds weak fairness of `Next` as a whole.
-    pub(super) fn specification(&self, is_fair: bool) -> String {
-        let mut all = vec![TlaFormula::Plain("Init".to_owned()), TlaFormula::Plain("[][Next]_vars".to_owned())];
-        all.extend(is_fair.then(|| TlaFormula::Plain("WF_vars(Next)".to_owned())));
+    pub(super) fn specification(&self, is_fair: bool) -> MappedText {
+        let mut all = vec![TlaFormula::plain("Init".to_owned()), TlaFormula::plain("[][Next]_vars".to_owned())];
+        all.extend(is_fair.then(|| TlaFormula::plain("WF_vars(Next)".to_owned())));
         for process in self.lowered.processes.iter().filter(|_| !self.is_uniprocess) {
             let actor = self.context(Some(process), None);
             let id = match &actor.names.self_id {
@@ -40,14 +41,14 @@ impl Translator<'_> {
                 Initial::Element(set) => {
                     let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
                     let head = format!("\\A self \\in {} :", cx.print(set));
-                    all.push(TlaFormula::Scoped(head, Box::new(TlaFormula::And(fair))));
+                    all.push(TlaFormula::Scoped(MappedText::new(head, set.span), Box::new(TlaFormula::And(fair))));
                 }
                 Initial::Value(_) | Initial::None => all.extend(fair),
             }
         }
         let mut text = definition("Spec", &TlaFormula::And(all));
         if self.may_terminate() {
-            text.push_str(&definition("Termination", &TlaFormula::Plain(format!("<>({})", self.all_done()))));
+            text.append(definition("Termination", &TlaFormula::plain(format!("<>({})", self.all_done()))));
         }
         text
     }
@@ -74,10 +75,10 @@ impl Translator<'_> {
         let parameter = action.find('(').map_or("", |at| &action[at..]);
         match fairness {
             Fairness::Unfair => Vec::new(),
-            Fairness::Strong => vec![TlaFormula::Plain(format!("SF_vars({fair_action})"))],
+            Fairness::Strong => vec![TlaFormula::plain(format!("SF_vars({fair_action})"))],
             Fairness::Weak => {
                 let strong = with('+').map(|label| format!("SF_vars({label}{parameter})"));
-                std::iter::once(format!("WF_vars({fair_action})")).chain(strong).map(TlaFormula::Plain).collect()
+                std::iter::once(format!("WF_vars({fair_action})")).chain(strong).map(TlaFormula::plain).collect()
             }
         }
     }

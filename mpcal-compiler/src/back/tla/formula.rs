@@ -5,23 +5,24 @@
 use std::fmt::Write;
 
 use crate::back::pluscal::layout::{wrap_from, BREAK};
+use crate::base::source::{MappedText, Mapping, Span};
 
 /// A TLA+ formula, such as an action or one of its conjuncts.
 #[derive(Clone, Debug)]
 pub(super) enum TlaFormula {
     /// An expression that has already been rendered as TLA+ source text, and needs no further layout.
-    Plain(String),
+    Plain(MappedText),
     /// A conjunction. An empty conjunction is `TRUE`.
     And(Vec<TlaFormula>),
     /// A disjunction.
     Or(Vec<TlaFormula>),
     /// A formula under a binder: the prefix `\E name \in set :`, `\A name \in set :` or `LET name == value IN`, and the
     /// body.
-    Scoped(String, Box<TlaFormula>),
+    Scoped(MappedText, Box<TlaFormula>),
     /// A local action definition, `LET head == action IN body`.
     Let(String, Box<TlaFormula>, Box<TlaFormula>),
     /// A conditional, `IF c THEN … ELSE …`.
-    If(String, Box<TlaFormula>, Box<TlaFormula>),
+    If(MappedText, Box<TlaFormula>, Box<TlaFormula>),
 }
 
 /// The length in bytes up to which a formula may share a line with the text before it: half the line width.
@@ -36,75 +37,104 @@ impl TlaFormula {
         }
     }
 
-    /// Returns `IF condition THEN yes ELSE no`.
+    pub(super) fn plain(text: impl Into<MappedText>) -> Self {
+        TlaFormula::Plain(text.into())
+    }
+
+    /// Returns an expression that was generated from `origin`.
+    pub(super) fn at(text: String, origin: impl Into<Option<Span>>) -> Self {
+        TlaFormula::Plain(MappedText::new(text, origin))
+    }
+
+    /// Returns `IF condition THEN yes ELSE no`. `origin` is the location of the condition in the model.
     ///
     /// If `yes` is a single expression and `no` is empty, the result is simplified to an implication or a negation.
-    pub(super) fn branch(condition: &str, yes: TlaFormula, no: TlaFormula) -> Self {
+    pub(super) fn branch(condition: &str, origin: Span, yes: TlaFormula, no: TlaFormula) -> Self {
         match (yes, no) {
-            (TlaFormula::Plain(guard), TlaFormula::And(rest)) if rest.is_empty() && guard == "FALSE" => {
-                TlaFormula::Plain(match condition.strip_prefix('~') {
+            (TlaFormula::Plain(guard), TlaFormula::And(rest)) if rest.is_empty() && guard.text == "FALSE" => {
+                let negation = match condition.strip_prefix('~') {
                     Some(inside) if is_name(inside) => inside.to_owned(),
                     _ => format!("~{}", parenthesize(condition)),
-                })
+                };
+                TlaFormula::at(negation, origin)
             }
-            (TlaFormula::Plain(guard), TlaFormula::And(rest)) if rest.is_empty() && !guard.starts_with("UNCHANGED") => {
-                TlaFormula::Plain(format!("{} => {}", parenthesize(condition), parenthesize(&guard)))
+            (TlaFormula::Plain(guard), TlaFormula::And(rest))
+                if rest.is_empty() && !guard.text.starts_with("UNCHANGED") =>
+            {
+                let mut implication = MappedText::from(format!("{} => ", parenthesize(condition)));
+                implication.append(if is_name(&guard.text) { guard } else { guard.parenthesized() });
+                TlaFormula::Plain(implication.within(origin))
             }
-            (yes, no) => TlaFormula::If(condition.to_owned(), Box::new(yes), Box::new(no)),
+            (yes, no) => TlaFormula::If(MappedText::new(condition.to_owned(), origin), Box::new(yes), Box::new(no)),
         }
     }
 
     /// Returns `true` if the formula is short enough to be printed on the same line as the `Name ==` that defines it.
     pub(super) fn is_short(&self) -> bool {
         match self {
-            TlaFormula::Plain(text) => text.len() <= SHORT_LENGTH && !text.contains(['\n', BREAK]),
+            TlaFormula::Plain(MappedText { text, .. }) => text.len() <= SHORT_LENGTH && !text.contains(['\n', BREAK]),
             TlaFormula::And(items) | TlaFormula::Or(items) => items.len() < 2 && items.iter().all(TlaFormula::is_short),
             TlaFormula::Scoped(..) | TlaFormula::Let(..) | TlaFormula::If(..) => false,
         }
     }
 
     /// Appends the formula to `out`, aligning any further lines with the column at which `out` currently ends.
-    pub(super) fn write(&self, out: &mut String) {
-        let column = out.chars().rev().take_while(|c| *c != '\n').count();
+    pub(super) fn write(&self, out: &mut MappedText) {
+        let column = out.text.chars().rev().take_while(|c| *c != '\n').count();
         let pad = format!("\n{}", " ".repeat(column));
         match self {
-            TlaFormula::Plain(text) => wrap_from(column, text, out),
+            TlaFormula::Plain(text) => wrap(column, text, out),
             TlaFormula::And(items) => list("/\\ ", items, &pad, out),
             TlaFormula::Or(items) => list("\\/ ", items, &pad, out),
-            TlaFormula::Scoped(first, inside) if column + first.len() < SHORT_LENGTH && inside.is_short() => {
-                let _ = write!(out, "{first} ");
+            TlaFormula::Scoped(first, inside) if column + first.text.len() < SHORT_LENGTH && inside.is_short() => {
+                out.append(first.clone());
+                out.push_str(" ");
                 inside.write(out);
             }
             TlaFormula::Scoped(first, inside) => {
-                wrap_from(column, first, out);
-                let _ = write!(out, "{pad}  ");
+                wrap(column, first, out);
+                let _ = write!(out.text, "{pad}  ");
                 inside.write(out);
             }
             TlaFormula::Let(head, action, inside) => {
-                wrap_from(column, &format!("LET {head} =="), out);
-                let _ = write!(out, "{pad}    ");
+                wrap_from(column, &format!("LET {head} =="), &mut out.text);
+                let _ = write!(out.text, "{pad}    ");
                 action.write(out);
-                let _ = write!(out, "{pad}IN ");
+                let _ = write!(out.text, "{pad}IN ");
                 inside.write(out);
             }
             TlaFormula::If(condition, yes, no) => {
                 out.push_str("IF ");
-                wrap_from(column + 3, condition, out);
-                let _ = write!(out, "{pad}  THEN ");
+                wrap(column + 3, condition, out);
+                let _ = write!(out.text, "{pad}  THEN ");
                 yes.write(out);
                 let mut no = &**no;
                 while let TlaFormula::If(condition, yes, next) = no {
-                    let _ = write!(out, "{pad}ELSE IF ");
-                    wrap_from(column + 8, condition, out);
-                    let _ = write!(out, "{pad}  THEN ");
+                    let _ = write!(out.text, "{pad}ELSE IF ");
+                    wrap(column + 8, condition, out);
+                    let _ = write!(out.text, "{pad}  THEN ");
                     yes.write(out);
                     no = next;
                 }
-                let _ = write!(out, "{pad}  ELSE ");
+                let _ = write!(out.text, "{pad}  ELSE ");
                 no.write(out);
             }
         }
     }
+}
+
+/// Appends `text` to `out` like [`wrap_from`], and keeps its source map.
+fn wrap(column: usize, text: &MappedText, out: &mut MappedText) {
+    let start = out.text.len();
+    wrap_from(column, &text.text, &mut out.text);
+    // Wrapping changes only white space, so the other characters of both texts correspond one to one.
+    let visible = |text: &str| -> Vec<usize> {
+        text.char_indices().filter(|(_, c)| !c.is_whitespace() && *c != BREAK).map(|(at, _)| at).collect()
+    };
+    let (old, new, end) = (visible(&text.text), visible(&out.text[start..]), out.text.len());
+    let moved = |at: usize| new.get(old.partition_point(|known| *known < at)).map_or(end, |at| start + at);
+    out.mappings
+        .extend(text.mappings.iter().map(|m| Mapping { bytes: moved(m.bytes.start)..moved(m.bytes.end), ..*m }));
 }
 
 /// Returns `true` if `text` is only a name, optionally with primes, indices and fields.
@@ -122,7 +152,7 @@ fn parenthesize(text: &str) -> String {
 }
 
 /// Prints `items` as a bulleted list. `pad` is a line break followed by the indentation of the bullets.
-fn list(bullet: &str, items: &[TlaFormula], pad: &str, out: &mut String) {
+fn list(bullet: &str, items: &[TlaFormula], pad: &str, out: &mut MappedText) {
     match items {
         [] => out.push_str("TRUE"),
         [one] => one.write(out),

@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use super::super::pluscal::layout::{Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit};
 use super::super::tla::formula::TlaFormula;
 use super::{tuple, ActionContext, Translator};
+use crate::base::source::{MappedText, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;
 
@@ -19,6 +20,9 @@ pub(super) struct Conjunction {
     pub(super) changed: HashSet<Symbol>,
 }
 
+/// A change to a variable: a path such as `[i].f`, the new value at that path, and the location in the model.
+type Update<'u> = (String, &'u str, Option<Span>);
+
 impl Translator<'_> {
     /// Translates a critical section to the conjuncts of a TLA+ action. `at` is the section's label, and `list` its
     /// statements.
@@ -28,7 +32,7 @@ impl Translator<'_> {
     /// those actions before anything else is computed.
     pub(super) fn action(&self, actor: &ActionContext, at: &Symbol, list: &[PlusCalStatement]) -> Conjunction {
         let guard_count =
-            list.iter().take_while(|s| matches!(s, PlusCalStatement::Await(_) | PlusCalStatement::Assert(..))).count();
+            list.iter().take_while(|s| matches!(s, PlusCalStatement::Await(..) | PlusCalStatement::Assert(..))).count();
         let (guards, [body @ .., jump @ PlusCalStatement::Exit(SectionExit::Goto(_))]) = list.split_at(guard_count)
         else {
             return self.conjunction(actor, at, list);
@@ -49,8 +53,8 @@ impl Translator<'_> {
         let mut part = Conjunction::default();
         for statement in list {
             match statement {
-                PlusCalStatement::Await(e) if e == "TRUE" => {}
-                PlusCalStatement::Await(e) => part.formulas.push(TlaFormula::Plain(e.clone())),
+                PlusCalStatement::Await(e, _) if e == "TRUE" => {}
+                PlusCalStatement::Await(e, span) => part.formulas.push(TlaFormula::at(e.clone(), *span)),
                 PlusCalStatement::Assert(e, span) => {
                     let file = self.sources.file(*span);
                     let (line, column) = file.line_column(span.start);
@@ -59,9 +63,9 @@ impl Translator<'_> {
                         true => format!("Failure of assertion at line {line}, column {column}."),
                         false => format!("Failure of assertion in {}, line {line}.", file.file_name()),
                     };
-                    part.formulas.push(TlaFormula::Plain(format!("Assert({e}, \"{message}\")")));
+                    part.formulas.push(TlaFormula::at(format!("Assert({e}, \"{message}\")"), *span));
                 }
-                PlusCalStatement::Print(e) => part.formulas.push(TlaFormula::Plain(format!("PrintT({e})"))),
+                PlusCalStatement::Print(e, span) => part.formulas.push(TlaFormula::at(format!("PrintT({e})"), *span)),
                 PlusCalStatement::Assign(all) => self.assign(actor, all, &mut part),
                 PlusCalStatement::Exit(SectionExit::Goto(label)) if !self.has_pc || label == at => {}
                 PlusCalStatement::Exit(SectionExit::Goto(label)) => {
@@ -69,20 +73,21 @@ impl Translator<'_> {
                 }
                 PlusCalStatement::Exit(SectionExit::Return) => self.return_to_caller(actor, &mut part),
                 PlusCalStatement::Call(call, exit) => self.call(actor, call, exit.as_ref(), &mut part),
-                PlusCalStatement::With(PrintedBinding { name, kind, value }, list) => {
+                PlusCalStatement::With(PrintedBinding { name, kind, value, origin }, list) => {
                     let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
                     let head = match kind {
                         BindingKind::Lazy => format!("LET {name} == {value} IN"),
                         BindingKind::Strict | BindingKind::Choice => format!("\\E {name} \\in {value} :"),
                     };
+                    let head = MappedText::new(head, *origin);
                     part.formulas.push(TlaFormula::Scoped(head, Box::new(TlaFormula::And(formulas))));
                     part.changed.extend(changed);
                 }
-                PlusCalStatement::If(condition, yes, no) => {
+                PlusCalStatement::If(condition, yes, no, span) => {
                     let mut arm_parts = [yes, no].map(|list| self.conjunction(actor, at, list));
                     self.balance_arms(&mut arm_parts, &mut part);
                     let [yes, no] = arm_parts.map(|arm| TlaFormula::all(arm.formulas));
-                    part.formulas.push(TlaFormula::branch(condition, yes, no));
+                    part.formulas.push(TlaFormula::branch(condition, *span, yes, no));
                 }
                 PlusCalStatement::Either(arms) => {
                     let mut arm_parts: Vec<_> = arms.iter().map(|list| self.conjunction(actor, at, list)).collect();
@@ -102,7 +107,7 @@ impl Translator<'_> {
                     let names = unchanged.iter().map(|v| &self.variables[v].0);
                     part.add_unchanged(names.clone());
                     part.changed.extend(names);
-                    part.formulas.push(TlaFormula::Plain(call.clone()));
+                    part.formulas.push(TlaFormula::plain(call.clone()));
                 }
                 // TLA+ output has no nested loops or labels, because each critical section is a separate action.
                 PlusCalStatement::Skip | PlusCalStatement::While(..) | PlusCalStatement::Labelled(..) => {}
@@ -133,10 +138,10 @@ impl Translator<'_> {
     /// Adds the conjuncts for simultaneous assignments. Updates to parts of the same variable are combined into one
     /// `EXCEPT`.
     fn assign(&self, actor: &ActionContext, all: &[Assignment], part: &mut Conjunction) {
-        let mut by_name: Vec<(Symbol, Vec<(String, &str)>)> = Vec::new();
-        for Assignment { variable, path, value, .. } in all {
+        let mut by_name: Vec<(Symbol, Vec<Update<'_>>)> = Vec::new();
+        for Assignment { variable, path, value, origin, .. } in all {
             let name = self.variables[variable].0;
-            let update = (format!("{}{path}", self.index(actor, *variable)), &value[..]);
+            let update = (format!("{}{path}", self.index(actor, *variable)), &value[..], *origin);
             match by_name.iter_mut().find(|(other, _)| *other == name) {
                 Some((_, updates)) => updates.push(update),
                 None => by_name.push((name, vec![update])),
@@ -167,9 +172,9 @@ impl Translator<'_> {
                 self.restore(actor, &self.lowered.procedures[caller].variables, part);
             }
         }
-        let arguments_by_parameter = callee.parameters.iter().zip(&call.arguments);
-        arguments_by_parameter
-            .for_each(|(v, value)| part.set(self.variables[v].0, &[(self.index(actor, *v).to_owned(), value)]));
+        for (v, (value, span)) in callee.parameters.iter().zip(&call.arguments) {
+            part.set(self.variables[v].0, &[(self.index(actor, *v).to_owned(), value, Some(*span))]);
+        }
         self.assign(actor, &call.initials, part);
         let first = callee.sections.first().map(|s| s.label).unwrap_or_default();
         part.set_for_process("pc", actor, &format!("\"{first}\""));
@@ -189,38 +194,42 @@ impl Translator<'_> {
     fn restore(&self, actor: &ActionContext, variables: &[VariableId], part: &mut Conjunction) {
         for v in variables {
             let name = self.variables[v].0;
-            part.set(name, &[(self.index(actor, *v).to_owned(), &format!("Head(stack{}).{name}", actor.index))]);
+            part.set(name, &[(self.index(actor, *v).to_owned(), &format!("Head(stack{}).{name}", actor.index), None)]);
         }
     }
 }
 
 impl Conjunction {
-    /// Adds the conjunct that assigns to the variable `name`. Each of `updates` is a path, such as `[i].f`, and the new
-    /// value at that path. A single update with an empty path gives `name' = value`. Anything else gives
-    /// `name' = [name EXCEPT …]`.
-    fn set(&mut self, name: Symbol, updates: &[(String, &str)]) {
-        let value = match updates {
-            [(path, value)] if path.is_empty() => (*value).to_owned(),
+    /// Adds the conjunct that assigns to the variable `name`. A single update with an empty path gives `name' = value`.
+    /// Anything else gives `name' = [name EXCEPT …]`.
+    fn set(&mut self, name: Symbol, updates: &[Update<'_>]) {
+        let mut text = MappedText::from(format!("{name}' = "));
+        match updates {
+            [(path, value, _)] if path.is_empty() => text.push_str(value),
             _ => {
-                let updates = updates.iter().map(|(path, value)| format!("!{path} = {value}"));
-                format!("[{name} EXCEPT {}]", updates.collect::<Vec<_>>().join(", "))
+                text.push_str(&format!("[{name} EXCEPT "));
+                for (n, (path, value, origin)) in updates.iter().enumerate() {
+                    text.push_str(if n == 0 { "" } else { ", " });
+                    text.append(MappedText::new(format!("!{path} = {value}"), *origin));
+                }
+                text.push_str("]");
             }
-        };
-        self.formulas.push(TlaFormula::Plain(format!("{name}' = {value}")));
+        }
+        self.formulas.push(TlaFormula::Plain(text.within(updates.first().and_then(|(.., origin)| *origin))));
         self.changed.insert(name);
     }
 
     /// Adds the conjunct that sets the current process's entry of `pc` or `stack`.
     fn set_for_process(&mut self, name: &str, actor: &ActionContext, value: &str) {
-        self.set(name.into(), &[(actor.index.clone(), value)]);
+        self.set(name.into(), &[(actor.index.clone(), value, None)]);
     }
 
     /// Adds an `UNCHANGED` conjunct for `variables`, unless there are none.
     pub(super) fn add_unchanged<'v>(&mut self, variables: impl Iterator<Item = &'v Symbol>) {
         match &variables.copied().collect::<Vec<_>>()[..] {
             [] => {}
-            [one] => self.formulas.push(TlaFormula::Plain(format!("UNCHANGED {one}"))),
-            several => self.formulas.push(TlaFormula::Plain(format!("UNCHANGED {}", tuple(several)))),
+            [one] => self.formulas.push(TlaFormula::plain(format!("UNCHANGED {one}"))),
+            several => self.formulas.push(TlaFormula::plain(format!("UNCHANGED {}", tuple(several)))),
         }
     }
 }

@@ -1,0 +1,132 @@
+//! Source maps: the parts of a generated text, each with the span of the user's text that it was generated from.
+
+use std::ops::Range;
+
+use super::{Source, Span};
+
+/// One entry of a source map. Entries can nest, and the innermost one applies.
+#[derive(Clone, Debug)]
+pub(crate) struct Mapping {
+    /// The offsets in the generated text.
+    pub(crate) bytes: Range<usize>,
+    pub(crate) origin: Span,
+    /// `true` if the generated text is a copy of `origin`, so that each of its positions has a counterpart.
+    pub(crate) is_copy: bool,
+}
+
+/// A generated text with its source map.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MappedText {
+    pub(crate) text: String,
+    pub(crate) mappings: Vec<Mapping>,
+}
+
+impl From<String> for MappedText {
+    fn from(text: String) -> Self {
+        Self { text, mappings: Vec::new() }
+    }
+}
+
+impl MappedText {
+    /// Creates a text that was generated from `origin` as a whole, or that has no origin if that is `None`.
+    pub(crate) fn new(text: String, origin: impl Into<Option<Span>>) -> Self {
+        Self::from(text).within(origin)
+    }
+
+    /// Maps all parts of the text that have no origin yet to `origin`.
+    pub(crate) fn within(mut self, origin: impl Into<Option<Span>>) -> Self {
+        let bytes = 0..self.text.len();
+        self.mappings.extend(origin.into().map(|origin| Mapping { bytes, origin, is_copy: false }));
+        self
+    }
+
+    /// Appends text that has no origin.
+    pub(crate) fn push_str(&mut self, text: &str) {
+        self.text.push_str(text);
+    }
+
+    pub(crate) fn append(&mut self, other: Self) {
+        let start = self.text.len();
+        let moved = |m: Mapping| Mapping { bytes: m.bytes.start + start..m.bytes.end + start, ..m };
+        self.mappings.extend(other.mappings.into_iter().map(moved));
+        self.text.push_str(&other.text);
+    }
+
+    /// Puts the text in parentheses, which get the origin of the whole text.
+    pub(crate) fn parenthesized(self) -> Self {
+        let origin = self.mappings.iter().find(|m| m.bytes.len() == self.text.len()).map(|m| m.origin);
+        let mut result = Self::from("(".to_owned());
+        result.append(self);
+        result.push_str(")");
+        result.within(origin)
+    }
+
+    /// Removes the leading white space, which must have no origin.
+    pub(crate) fn trim_start(mut self) -> Self {
+        let count = self.text.len() - self.text.trim_start().len();
+        self.text.drain(..count);
+        for Mapping { bytes, .. } in &mut self.mappings {
+            *bytes = bytes.start.saturating_sub(count)..bytes.end.saturating_sub(count);
+        }
+        self
+    }
+}
+
+impl Source {
+    /// Returns the span of the user's text that `span` was generated from, such as the PlusCal statement for a part of
+    /// a translation that was made in memory. Returns `span` itself if it has no such origin.
+    #[must_use]
+    pub fn origin(&self, span: Span) -> Span {
+        if self.mappings.is_empty() {
+            return span;
+        }
+        let innermost = |at| self.mappings.iter().filter(|m| m.bytes.contains(&at)).min_by_key(|m| m.bytes.len());
+        let counterpart = |m: &Mapping, at: usize| (m.origin.start + (at - m.bytes.start) as u32).min(m.origin.end);
+        let Range { start, end } = self.range(span);
+        let Some(first) = innermost(start) else { return span };
+        let origin = if first.is_copy {
+            let last = innermost(end.saturating_sub(1).max(start)).filter(|last| last.is_copy);
+            Span { start: counterpart(first, start), end: last.map_or(first.origin.end, |last| counterpart(last, end)) }
+        } else {
+            first.origin
+        };
+        self.span(origin.start as usize..origin.end as usize)
+    }
+
+    /// Adopts the source map of `translation`, whose lines end at the offset `end` of this text. This text must equal
+    /// that of `original` apart from the region that holds the translation and starts at the offset `start`.
+    ///
+    /// Origins in other files than `original` are dropped.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn with_source_map(
+        mut self,
+        original: &Self,
+        translation: &MappedText,
+        Range { start, end }: Range<usize>,
+    ) -> Self {
+        // The lines are the same in both texts, but their line endings can differ.
+        let ends = translation.text.match_indices('\n').map(|(at, _)| at + 1);
+        let old_starts: Vec<_> = std::iter::once(0).chain(ends).collect();
+        let new_ends = self.text[..end].rmatch_indices('\n').map(|(at, _)| at + 1);
+        let mut new_starts: Vec<_> = new_ends.take(translation.text.lines().count() + 1).collect();
+        new_starts.reverse();
+        let generated = |at: usize| {
+            let line = old_starts.partition_point(|start| *start <= at) - 1;
+            new_starts.get(line).map_or(end, |start| start + at - old_starts[line])
+        };
+        let own = |at: u32| {
+            let at = (at - original.base) as usize;
+            (if at > start { (at + self.text.len()).saturating_sub(original.text.len()) } else { at }) as u32
+        };
+        let is_own = |origin: Span| {
+            original.base <= origin.start && origin.start < origin.end && origin.end <= original.end().end
+        };
+        let adopted = translation.mappings.iter().filter(|m| is_own(m.origin)).map(|m| Mapping {
+            bytes: generated(m.bytes.start)..generated(m.bytes.end),
+            origin: Span { start: own(m.origin.start), end: own(m.origin.end) },
+            is_copy: m.is_copy,
+        });
+        self.mappings = adopted.collect();
+        self
+    }
+}
