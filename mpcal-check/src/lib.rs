@@ -141,7 +141,7 @@ pub use crate::model::report::{Report, State, Verdict};
 pub use crate::model::system::{
     Action, Component, ComponentValue, Failure, Fairness, StateStatus, StateVector, System, Worker,
 };
-pub use crate::search::breadth_first::{breadth_first, has_found_violation, Counterexample, SearchResult};
+pub use crate::search::breadth_first::{breadth_first, Counterexample, SearchResult};
 pub use crate::search::depth_first::depth_first;
 pub use crate::search::graph::{Edge, Graph};
 pub use crate::search::interactive::{End, InteractiveStepper};
@@ -149,4 +149,5 @@ pub use crate::search::limits::{Limits, Phase, Progress};
 pub use crate::search::liveness;
 pub use crate::search::memory::available_memory;
 pub use crate::search::walks::{random_walks, Walks};
+pub use crate::search::watch::ViolationWatch;
 pub use crate::search::{check, Checkpoint, Error, SearchOptions, Spill, Strategy};

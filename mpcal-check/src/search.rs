@@ -12,6 +12,7 @@ pub(crate) mod pool;
 #[cfg(test)]
 mod test_system;
 pub(crate) mod walks;
+pub(crate) mod watch;
 
 use std::io;
 use std::path::PathBuf;
@@ -215,6 +216,9 @@ where
             SearchResult { incomplete: result.incomplete || !properties.is_empty(), ..result }
         }
     };
+    if result.failure.is_some() {
+        deadline.watch.set();
+    }
     let worker = system.worker()?;
     let (mut incomplete, mut standstill) = (result.incomplete, Vec::new());
     let verdict = match (result.failure, liveness) {
@@ -239,6 +243,10 @@ where
             }
             match liveness.into_outcome() {
                 Ok(None) => Verdict::Holds,
+                Ok(Some(Lasso { property, first, .. })) if first.is_empty() && system.width() > 0 => {
+                    incomplete = true;
+                    Verdict::Unmet(property, Vec::new(), None)
+                }
                 Ok(Some(Lasso { property, first, steps, back_to })) => {
                     if back_to.is_none() {
                         standstill = worker.standstill(last(&first, &steps));

@@ -216,8 +216,8 @@ impl Verify {
             config,
             engine,
             format,
-            |compilation| run.archetypes(compilation, engine, linked),
-            |compilation, refusal| run.plain(compilation, refusal),
+            |compilation| run.watch.observe(|| run.archetypes(compilation, engine, linked)),
+            |compilation, refusal| run.watch.observe(|| run.plain(compilation, refusal)),
         )
     }
 

@@ -54,7 +54,8 @@ pub enum Verdict {
     /// A liveness violation: the property's name, the states of the counterexample, and the start of its cycle.
     ///
     /// With `Some(index)`, the last state equals the state at that zero-based index, and the steps between them repeat
-    /// forever. With `None`, the behaviour stutters forever in the last state.
+    /// forever. With `None`, the behaviour stutters forever in the last state. There are no states if the system
+    /// [abandoned an evaluation](crate::System::stop_reason) while the counterexample was being built.
     Unmet(Arc<str>, Vec<State>, Option<usize>),
 }
 
@@ -142,6 +143,7 @@ impl fmt::Display for Report {
             Verdict::Unmet(name, states, back_to) => {
                 writeln!(f, "property {name} is violated")?;
                 match back_to {
+                    None if states.is_empty() => {}
                     None => {
                         write_states(f, states)?;
                         writeln!(f, "   stutters in state {}", states.len())?;

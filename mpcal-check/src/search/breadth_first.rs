@@ -16,8 +16,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
 
-pub use self::counterexample::has_found_violation;
-use self::counterexample::{FailedState, HAS_FAILED};
+use self::counterexample::FailedState;
 use crate::model::deltas::ComponentChanges;
 use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
@@ -172,7 +171,6 @@ pub(crate) fn monitored_breadth_first<S: System>(
 where
     S::Worker: Send,
 {
-    HAS_FAILED.store(false, Ordering::Relaxed);
     let Options { threads, limits, keep, spill, dump, .. } = options;
     let mut workers = (0..*threads.clamp(&1, &MAX_THREADS)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
@@ -560,7 +558,7 @@ where
     /// Records that `state` has failed, and stops the search. `position` is the number of states that were dequeued
     /// before it in the current level. If several states fail, the one with the lowest position is kept.
     fn fail(&self, position: usize, key: Fingerprint, state: &StateVector, failure: Option<Failure>) {
-        HAS_FAILED.store(true, Ordering::Relaxed);
+        self.deadline.watch.set();
         let mut first = self.failure.lock();
         if first.as_ref().is_none_or(|first| position < first.position) {
             *first = Some(FailedState { position, key, state: state.to_vec(), failure });

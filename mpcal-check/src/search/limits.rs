@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crate::model::report::is_about_memory;
 use crate::model::system::System;
 use crate::search::memory::MemoryWatch;
+use crate::search::watch::ViolationWatch;
 use crate::store::frontier::BLOCK;
 
 /// The conditions under which a search stops early.
@@ -34,7 +35,14 @@ impl Limits {
     /// Starts the clock for the time limit.
     pub(crate) fn deadline(&self) -> Deadline {
         let end = self.time.and_then(|time| Instant::now().checked_add(time));
-        Deadline { start: Instant::now(), end, interrupt: self.interrupt, memory: None, reason: OnceLock::new() }
+        Deadline {
+            start: Instant::now(),
+            end,
+            interrupt: self.interrupt,
+            memory: None,
+            reason: OnceLock::new(),
+            watch: ViolationWatch::current(),
+        }
     }
 }
 
@@ -47,6 +55,8 @@ pub(crate) struct Deadline {
     pub(crate) memory: Option<MemoryWatch>,
     /// The message for the user, once memory has run short or the system has abandoned an evaluation.
     pub(crate) reason: OnceLock<String>,
+    /// The flag that keeps a watchdog from ending the search once it has found a violation.
+    pub(crate) watch: ViolationWatch,
 }
 
 impl Deadline {

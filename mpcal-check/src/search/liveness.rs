@@ -91,7 +91,7 @@ pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -
     let mut worker = system.worker().map_err(initial_failure)?;
     let checker = LivenessChecker::new(system, properties);
     let mut checker = checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?;
-    checker.check(graph, &mut worker, &|| false).map_err(|(failure, _)| failure)
+    checker.check(graph, &mut worker, &|| false, &|_| {}).map_err(|(failure, _)| failure)
 }
 
 /// The liveness properties of a system, prepared for checking. It can check a graph repeatedly while the graph grows.
@@ -134,14 +134,17 @@ impl LivenessChecker {
 
     /// Returns a counterexample that passes only through expanded states of `graph`. Returns `Ok(None)` if there is
     /// none, or as soon as `should_stop` returns `true`. A predicate's failure comes with the index of its state.
+    ///
+    /// Calls `on_violation` with the name of a violated property before it builds the counterexample.
     fn check(
         &mut self,
         graph: &Graph,
         worker: &mut impl Worker,
         should_stop: &dyn Fn() -> bool,
+        on_violation: &dyn Fn(&Arc<str>),
     ) -> Result<Option<Lasso>, (Failure, Option<u32>)> {
         let mut at = 0;
-        let found = self.search(graph, worker, should_stop, &mut at);
+        let found = self.search(graph, worker, should_stop, on_violation, &mut at);
         let name = || self.violations[at].0.clone();
         match found {
             Ok(Some(behaviour)) => {
@@ -159,6 +162,7 @@ impl LivenessChecker {
         graph: &Graph,
         worker: &mut impl Worker,
         should_stop: &dyn Fn() -> bool,
+        on_violation: &dyn Fn(&Arc<str>),
         at: &mut usize,
     ) -> Result<Option<Behaviour>, Halt> {
         if self.violations.is_empty() {
@@ -172,9 +176,9 @@ impl LivenessChecker {
         let fairness = self.formulas.junction(All, &fairness);
         let evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
         let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness)?;
-        for (index, (_, formula)) in self.violations.iter().enumerate() {
+        for (index, (name, formula)) in self.violations.iter().enumerate() {
             *at = index;
-            if let Some(behaviour) = product::satisfying(&mut cycles, *formula)? {
+            if let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| on_violation(name))? {
                 return Ok(Some(behaviour));
             }
         }

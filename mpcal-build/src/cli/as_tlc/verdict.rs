@@ -26,11 +26,13 @@ impl Outcome<'_> {
             Verdict::Violated(failure, states) => self.print_violation(failure.as_ref(), states),
             Verdict::Unmet(name, states, back_to) => {
                 self.out.error(Code::TemporalPropertyViolated, &format!("Temporal property {name} was violated.\n"));
-                self.out.error(Code::Counterexample, "The following behavior constitutes a counter-example:\n");
+                if !states.is_empty() {
+                    self.out.error(Code::Counterexample, "The following behavior constitutes a counter-example:\n");
+                }
                 if let Some((back_to, (last, others))) = back_to.zip(states.split_last()) {
                     self.print_states(others);
                     self.out.back_to_state(back_to + 1, &self.action(last));
-                } else {
+                } else if !states.is_empty() {
                     self.print_states(states);
                     self.out.state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }

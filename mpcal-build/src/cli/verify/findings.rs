@@ -85,7 +85,9 @@ impl Findings {
     fn outcome(&self) -> String {
         match &self.report.verdict {
             Verdict::Holds => {}
-            Verdict::Violated(_, states) if states.is_empty() && self.report.incomplete && !self.report.is_by_walks => {
+            Verdict::Violated(_, states) | Verdict::Unmet(_, states, _)
+                if states.is_empty() && self.report.incomplete && !self.report.is_by_walks =>
+            {
                 return "a limit was reached before the trace could be reconstructed\n".to_owned();
             }
             Verdict::Violated(None, _) if self.is_plain => {

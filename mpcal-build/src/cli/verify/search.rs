@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use mpcal_check::{Error, Failure, Progress, SetupError, Specification, SpecificationOptions, Verdict};
+use mpcal_check::{Error, Failure, Progress, SetupError, Specification, SpecificationOptions, Verdict, ViolationWatch};
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
@@ -26,6 +26,8 @@ pub(super) struct Run<'r> {
     format: MessageFormat,
     /// The latest numbers of generated and distinct states and the depth, or `None` once the result is known.
     counts: Arc<Mutex<Option<[u64; 3]>>>,
+    /// The flag that keeps `--max-time` from ending the process. Both engines must run under its observation.
+    pub(super) watch: ViolationWatch,
 }
 
 impl<'r> Run<'r> {
@@ -33,14 +35,15 @@ impl<'r> Run<'r> {
     /// in a single long evaluation.
     pub(super) fn start(flags: &'r Verify, config: &'r Config, format: MessageFormat) -> Self {
         let counts = Arc::new(Mutex::new(Some([0; 3])));
+        let watch = ViolationWatch::default();
         // Files that the search writes must be completed, however long that takes.
         let writes_files = flags.checkpoint.is_some() || flags.dump.is_some();
         if let Some(limit) = flags.max_time.filter(|_| !writes_files) {
-            let counts = counts.clone();
+            let (counts, watch) = (counts.clone(), watch.clone());
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
                 // A violation must be reported, however late.
-                while mpcal_check::has_found_violation() {
+                while watch.has_violation() {
                     std::thread::sleep(OVERTIME);
                 }
                 // The lock is held until the process exits, so that only one report is printed.
@@ -53,7 +56,7 @@ impl<'r> Run<'r> {
                 std::process::exit(printed.err().unwrap_or(Exit::Success) as i32);
             });
         }
-        Self { flags, config, format, counts }
+        Self { flags, config, format, counts, watch }
     }
 
     /// Checks an MPCal model with the archetype engine. The steps are executed by `linked` if it is given.

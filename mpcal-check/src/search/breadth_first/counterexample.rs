@@ -5,7 +5,7 @@
 
 use std::io;
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use mpcal_values::EvalError;
 
@@ -15,17 +15,6 @@ use crate::model::system::{Failure, System, Worker};
 use crate::search::graph::Path;
 use crate::search::Error;
 use crate::store::visited::VisitedEntry;
-
-/// `true` if a state has failed since a breadth-first search last began in this process.
-pub(super) static HAS_FAILED: AtomicBool = AtomicBool::new(false);
-
-/// Returns `true` if a state has failed since a breadth-first search last began in this process. The search may still
-/// be reconstructing the trace, so a watchdog that ended the process now would lose a violation.
-#[doc(hidden)]
-#[must_use]
-pub fn has_found_violation() -> bool {
-    HAS_FAILED.load(Ordering::Relaxed)
-}
 
 /// A state in which the search has found a violation or an error.
 pub(super) struct FailedState {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::liveness::{Formula, Property};
 use crate::search::test_system::{trace, TestSystem};
-use crate::{check, Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, Walks};
+use crate::{check, Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, ViolationWatch, Walks};
 
 const STRATEGIES: [Strategy; 3] =
     [Strategy::BreadthFirst, Strategy::DepthFirst(10), Strategy::Walks(Walks { seed: 0, depth: 10, count: 10 })];
@@ -96,4 +96,34 @@ fn the_time_limit_interrupts_a_slow_block() {
     let report =
         run(&TestSystem { initial_count: 256, ..system }, &SearchOptions { limits, ..SearchOptions::default() });
     assert!(report.incomplete && report.generated < 256 + 50, "{report}");
+}
+
+#[test]
+fn a_watch_sees_only_the_violations_of_its_own_searches() {
+    let system = TestSystem { invariant: |state| state < 1, ..TestSystem::new(|_| vec![1]) };
+    let (watch, other) = (ViolationWatch::default(), ViolationWatch::default());
+    for way in STRATEGIES {
+        other.observe(|| {
+            watch.observe(|| {
+                run(&system, &SearchOptions { way, ..SearchOptions::default() });
+                assert!(watch.has_violation() && !other.has_violation());
+            });
+        });
+        assert!(!watch.has_violation());
+    }
+}
+
+#[test]
+fn a_limit_does_not_hide_a_liveness_violation_whose_trace_is_being_built() {
+    let (watch, is_stopped) = (ViolationWatch::default(), Arc::new(AtomicBool::new(false)));
+    let (seen, stop) = (watch.clone(), is_stopped.clone());
+    // Once the violation is known, the system abandons its evaluations and can repeat no step.
+    let successors = move |state| {
+        stop.store(seen.has_violation(), Ordering::Relaxed);
+        Vec::from_iter((!seen.has_violation()).then_some(1 - state))
+    };
+    let system = TestSystem { is_stopped, holds: Arc::new(|_, state, _| state == 0), ..TestSystem::new(successors) };
+    let properties = [Property { name: "P".into(), formula: Formula::Holds(0).always().eventually() }];
+    let report = watch.observe(|| check(&system, &properties, &SearchOptions::default(), &|_| {})).unwrap();
+    assert!(matches!(&report.verdict, Verdict::Unmet(_, states, _) if states.is_empty()), "{report}");
 }

@@ -3,6 +3,9 @@
 //! A counterexample among the states that are expanded so far is a counterexample of the whole system. Periodic checks
 //! therefore find violations even in a state space that is too large to finish.
 
+use std::cell::{Cell, OnceCell};
+use std::sync::Arc;
+
 use mpcal_values::EvalError;
 
 use super::{Lasso, LivenessChecker, Property};
@@ -19,7 +22,8 @@ const FIRST_CHECK: u64 = 100_000;
 /// and much less if predicates dominate the cost, because their values are kept.
 const GROWTH: u64 = 4;
 
-/// A counterexample if there is one, or else a failure with the path to its state if that is known.
+/// A counterexample if there is one, or else a failure with the path to its state if that is known. A
+/// counterexample has no states if the system abandoned an evaluation while it was being built.
 type Outcome = Result<Option<Lasso>, (Failure, Option<Path>)>;
 
 /// The liveness properties of a running search, with the graph of the states that it has explored.
@@ -89,7 +93,7 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
 
     fn check(&mut self, is_final: bool, counts: Progress, deadline: &Deadline, on_progress: &dyn Fn(Progress)) -> bool {
         let Self { system, worker, checker, builder, has_initial, .. } = self;
-        let (reporter, is_stopped) = (ProgressReporter::new(on_progress, deadline), std::cell::Cell::new(false));
+        let (reporter, is_stopped) = (ProgressReporter::new(on_progress, deadline), Cell::new(false));
         let should_stop = |known: u32| {
             let left = counts.distinct.saturating_sub(known.into());
             reporter.tick(|elapsed| Progress { phase: Phase::Behaviours, left, elapsed, ..counts });
@@ -105,14 +109,26 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         if *has_initial {
             explored = builder.explore(worker, &has_caught_up);
         }
+        let violated = OnceCell::new();
+        let on_violation = |property: &Arc<str>| {
+            violated.get_or_init(|| property.clone());
+            deadline.watch.set();
+        };
+        // No limit stops the construction of a counterexample.
+        let should_stop = || violated.get().is_none() && should_stop(u32::MAX);
         let outcome = match explored {
             // Before the end, a failure is left to the search, which also finds its trace.
             Err(failure) if is_final => Err((failure, None)),
             _ if is_stopped.get() => Ok(None),
-            _ => checker.check(builder.graph(), worker, &|| should_stop(u32::MAX)),
+            _ => checker.check(builder.graph(), worker, &should_stop, &on_violation),
         };
         if outcome.is_err() && deadline.is_abandoned(*system) {
+            let without_states = |property| Lasso { property, first: Vec::new(), steps: Vec::new(), back_to: None };
+            self.outcome = Ok(violated.into_inner().map(without_states));
             return false;
+        }
+        if outcome.is_err() {
+            deadline.watch.set();
         }
         let mut path_to = |state| builder.graph().path_to(worker, state).ok();
         self.outcome = outcome.map_err(|(failure, state)| (failure, state.and_then(&mut path_to)));

@@ -69,16 +69,21 @@ struct ProductSearch<'f, 'a, W> {
     /// The states of the product in the order of their discovery.
     entries: Vec<Entry>,
     max_size: usize,
+    on_found: &'f dyn Fn(),
 }
 
 /// Returns a fair behaviour that satisfies `formula`, or `None` if the expanded part of the graph has none.
+///
+/// Calls `on_found` once there is known to be such a behaviour, before it is built.
 pub(super) fn satisfying<W: Worker>(
     cycles: &mut CycleFinder<'_, W>,
     formula: FormulaId,
+    on_found: &dyn Fn(),
 ) -> Result<Option<Behaviour>, Halt> {
     let (graph, max_size) = (cycles.evaluator.graph, cycles.formulas.size() + MAX_GROWTH);
     let (obligations, decisions, entries) = Default::default();
-    let mut search = ProductSearch { cycles, obligations, indices: HashMap::default(), decisions, entries, max_size };
+    let mut search =
+        ProductSearch { cycles, obligations, indices: HashMap::default(), decisions, entries, max_size, on_found };
     let Some(obligation) = search.obligation(formula)? else { return Ok(None) };
     for state in 0..graph.initial() {
         if let Some(found) = search.discover(Entry { state, obligation, parent: NONE, step: Step::stutter(state) })? {
@@ -139,6 +144,7 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         while let Some(Entry { state, obligation, .. }) = self.entries.get(parent).copied() {
             if let Some([necessary, exact]) = self.obligations[obligation as usize].acceptance {
                 if self.cycles.is_on_cycle(necessary, state)? && self.cycles.is_on_cycle(exact, state)? {
+                    (self.on_found)();
                     return Ok(Some(Behaviour {
                         prefix: self.prefix(parent),
                         cycle: self.cycles.cycle(exact, state)?,
