@@ -446,3 +446,12 @@ Inv == N = 6 => Head(<<>>)
         }
     }
 }
+
+#[test]
+fn a_false_assumption_has_a_json_report() {
+    for block in ["", "(* --mpcal A { variables x = 0; { a: x := 1 } } *)"] {
+        let project = Project::new(&[("A.tla", &format!("---- MODULE A ----\nASSUME 1 = 2\n{block}\n===="))]);
+        let output = project.expect("verify --message-format json A.tla", 1, r#""error":"A.tla:2:"#);
+        assert!(output.contains(r#""complete":false"#), "{output}");
+    }
+}

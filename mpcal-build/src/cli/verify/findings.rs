@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpcal_check::liveness::Property;
-use mpcal_check::{Report, Verdict};
+use mpcal_check::{Failure, Report, Verdict};
 use mpcal_compiler::diagnostic::{count_of, Diagnostic};
 use mpcal_compiler::Sources;
 use serde_json::json;
@@ -63,6 +63,14 @@ impl Findings {
             elapsed,
         };
         Self { remark: None, ..Self::new(report, &[], &[]) }
+    }
+
+    /// Creates the findings of a run that has found an assumption to be false, and has therefore explored no state.
+    pub(super) fn false_assumption(message: &str, elapsed: Duration) -> Self {
+        let mut findings = Self::stopped(String::new(), [0; 3], elapsed);
+        findings.report.standstill.clear();
+        findings.report.verdict = Verdict::Violated(Some(Failure::Step(message.into())), Vec::new());
+        findings
     }
 
     /// Returns the human-readable report.

@@ -19,6 +19,9 @@ use crate::Config;
 /// The time after `--max-time` at which the process exits even if the search has not returned.
 const OVERTIME: Duration = Duration::from_millis(900);
 
+/// The end of the message with which both engines report a false assumption.
+const FALSE_ASSUMPTION: &str = "this assumption is false";
+
 /// A run of `verify`, which may try both engines.
 pub(super) struct Run<'r> {
     flags: &'r Verify,
@@ -114,11 +117,11 @@ impl<'r> Run<'r> {
                 search.keep = None;
                 return deliver(&Findings::stopped(reason, [0; 3], limits::elapsed()), &search);
             }
-            Err(SetupError::FalseAssumption(span, _)) => {
+            Err(SetupError::FalseAssumption(span, message)) => {
                 self.finish();
-                let error = Diagnostic::error("false-assumption", span, "this assumption is false");
+                let error = Diagnostic::error("false-assumption", span, FALSE_ASSUMPTION);
                 report::show(compilation.sources(), &[error], self.format);
-                return Exit::Failure;
+                return self.false_assumption(&message);
             }
             Err(error) => return self.model_error(&error.to_string()),
         };
@@ -167,7 +170,22 @@ impl<'r> Run<'r> {
 
     fn model_error(&self, message: &str) -> Exit {
         self.finish();
-        report::model_error(self.format, &self.flags.file, message)
+        let exit = report::model_error(self.format, &self.flags.file, message);
+        if message.ends_with(FALSE_ASSUMPTION) {
+            return self.false_assumption(message.trim_start_matches("error: "));
+        }
+        exit
+    }
+
+    /// Ends a run whose false assumption has been reported as an error. That is a verdict, so JSON output also has a
+    /// report.
+    fn false_assumption(&self, message: &str) -> Exit {
+        if self.format == MessageFormat::Human {
+            return Exit::Failure;
+        }
+        let findings = Findings::false_assumption(message, limits::elapsed());
+        let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", self.format);
+        printed.err().unwrap_or(Exit::Failure)
     }
 
     fn search_error(&self, error: &Error) -> Exit {
