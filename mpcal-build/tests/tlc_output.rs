@@ -128,7 +128,13 @@ fn the_drop_in_mode_applies_ignores_or_rejects_each_flag() {
         ("-dumpTrace json trace.json", 11, "CounterExample written"),
         ("-deadlock -checkpoint 1 -metadir kept -Dtlc2.TLC.stopAfter=0", 0, "not every state was explored"),
         ("-deadlock -recover kept", 0, "4 distinct states found, 0 states left"),
-        ("-continue", 1, "-continue is not implemented"),
+        ("-inv Small", 12, "Invariant Small is violated."),
+        ("-inv TRUE -inv x<3", 12, "Invariant __DebuggerExpr__2 is violated."),
+        ("-inv z", 150, "of module -inv"),
+        ("-invlevel 2", 12, "State 2: <Add(1)"),
+        ("-deadlock -invlevel 9", 0, "No error has been"),
+        ("-continue -dfid 3", 1, "cannot be combined"),
+        ("-debugger", 1, "-debugger is not implemented"),
         ("-workers many", 1, "-workers needs a number"),
         ("-unheard", 1, "unrecognized option: -unheard"),
         ("-config Absent", 255, "Cannot read Absent.cfg"),
@@ -138,6 +144,20 @@ fn the_drop_in_mode_applies_ignores_or_rejects_each_flag() {
     assert_eq!(read("states.dump").matches("State ").count(), 4);
     assert_eq!(read("graph.dot").matches("[label=\"Add(").count(), 4);
     assert!(read("trace.json").contains(r#"[2,{"x":2,"y":"a"}]"#), "{}", read("trace.json"));
+}
+
+#[test]
+fn a_continued_search_reports_each_violation_once() {
+    for (entries, code, part, count) in [
+        ("SPECIFICATION Spec INVARIANT Small", 0, "Invariant Small is violated.", 2),
+        ("SPECIFICATION Spec INVARIANT Positive Small", 0, "Positive is violated by the initial state", 1),
+        ("SPECIFICATION Spec PROPERTY Rises", 0, "Action property Rises is violated.", 2),
+        ("SPECIFICATION Spec INVARIANT Small CONSTRAINT Small", 0, "Invariant Small is violated.", 3),
+        ("INIT Init NEXT Grow INVARIANT Small", 11, "Invariant Small is violated.", 2),
+    ] {
+        let output = specification(entries).expect("as-tlc -continue S", code, part);
+        assert_eq!(output.matches(part).count(), count, "{output}");
+    }
 }
 
 #[cfg(unix)]

@@ -6,3 +6,4 @@ pub(crate) mod fingerprint;
 pub(crate) mod formula;
 pub(crate) mod report;
 pub(crate) mod system;
+pub(crate) mod violation;

@@ -20,7 +20,7 @@ use std::time::Instant;
 
 use mpcal_values::EvalError;
 
-use self::breadth_first::{monitored_breadth_first, Counterexample, SearchResult};
+use self::breadth_first::{monitored_breadth_first, Continuation, Counterexample, SearchResult};
 use self::depth_first::depth_first_until;
 use self::limits::{Deadline, Limits, Phase, Progress};
 use self::liveness::monitor::LivenessMonitor;
@@ -202,13 +202,29 @@ pub fn check<S: System>(
 where
     S::Worker: Send,
 {
+    check_continuing(system, properties, search, None, on_progress)
+}
+
+/// Implements [`check`]. With a `continuation`, breadth-first search also reports the violations in its queue.
+pub(crate) fn check_continuing<S: System>(
+    system: &S,
+    properties: &[Property],
+    search: &SearchOptions,
+    continuation: Option<Continuation<'_>>,
+    on_progress: &(dyn Fn(Progress) + Sync),
+) -> Result<Report, Error>
+where
+    S::Worker: Send,
+{
     let start = Instant::now();
     let SearchOptions { limits, way, .. } = *search;
     let deadline = search.deadline();
     let has_liveness = !properties.is_empty() && !matches!(way, Strategy::Walks(_));
     let mut liveness = has_liveness.then(|| LivenessMonitor::new(system, properties)).transpose()?;
     let result = match way {
-        Strategy::BreadthFirst => monitored_breadth_first(system, search, &deadline, liveness.as_mut(), on_progress)?,
+        Strategy::BreadthFirst => {
+            monitored_breadth_first(system, search, &deadline, liveness.as_mut(), continuation, on_progress)?
+        }
         Strategy::DepthFirst(bound) => depth_first_until(system, bound, limits, &deadline, on_progress)?,
         Strategy::Walks(walks) => {
             // Finite walks cannot decide liveness properties, so the result is incomplete if there are any.

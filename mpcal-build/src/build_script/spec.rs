@@ -31,6 +31,12 @@ impl Config {
         let mut options = SpecOptions::default();
         options.configuration = configuration;
         options.follow_tlc = follow_tlc;
+        self.spec_compilation_with(source, options)
+    }
+
+    /// Parses and resolves `source` as a plain specification. This configuration's denied warnings replace those of
+    /// `options`.
+    pub(crate) fn spec_compilation_with(&self, source: Source, mut options: SpecOptions) -> SpecCompilation {
         options.deny.clone_from(&self.deny);
         let (path, inputs) = (source.path.clone(), Inputs::default());
         let beside = Self { include: Vec::new(), ..self.clone() };

@@ -15,13 +15,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mpcal_check::{Checkpoint, Limits, Phase, Progress, Report, SearchOptions, SetupError, Strategy, Verdict, Walks};
-use mpcal_check::{Specification, SpecificationOptions};
+use mpcal_check::{Failure, Specification, SpecificationOptions, State};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
-use mpcal_compiler::{with_stack, Sources, SpecCompilation};
+use mpcal_compiler::{with_stack, Sources, SpecCompilation, SpecOptions};
 
 use self::flags::Flags;
 use self::messages::{location, now, Code, Printer, Status};
-use self::verdict::Outcome;
+use self::verdict::{Outcome, TracePrinter};
 use super::host::ProcessHost;
 use super::{limits, report, route, MessageFormat};
 use crate::Config;
@@ -122,7 +122,13 @@ impl Run<'_> {
                 out.progress(&progress);
             }
         };
-        let report = system.check(&search, &on_progress).map_err(|error| match error {
+        let printer = TracePrinter { system: &system, compilation: &compilation, flags, out };
+        let on_violation = |failure: &Failure, states: &[State]| _ = printer.print_violation(Some(failure), states);
+        let report = match flags.continues {
+            true => system.check_continuing(&search, &on_progress, &on_violation),
+            false => system.check(&search, &on_progress),
+        };
+        let report = report.map_err(|error| match error {
             mpcal_check::Error::Evaluation(error) => {
                 out.error(Code::General, &error.to_string());
                 Status::SpecEvaluation
@@ -178,7 +184,10 @@ impl Run<'_> {
         };
         let configuration_path = configuration.path.clone();
         out.tool_only(Code::ParserStart, "Starting SANY...");
-        let compilation = config.spec_compilation(source, Some(configuration), true);
+        let mut options = SpecOptions::default();
+        (options.configuration, options.follow_tlc) = (Some(configuration), true);
+        options.invariants.clone_from(&flags.invariants);
+        let compilation = config.spec_compilation_with(source, options);
         let (sources, diagnostics) = (compilation.sources(), compilation.diagnostics());
         let modules = || sources.files().filter(|file| file.path.ends_with(".tla"));
         modules().for_each(|file| out.line(&format!("Parsing file {}", absolute(&file.path))));

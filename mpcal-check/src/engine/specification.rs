@@ -3,6 +3,7 @@
 //! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
 //! a check needs it. Fingerprints ignore the level.
 
+mod continuation;
 mod queue;
 pub(crate) mod worker;
 
@@ -23,11 +24,13 @@ use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
-use crate::model::report::Report;
+use crate::model::report::{Report, State};
 use crate::model::system::{Failure, StateVector, System};
+use crate::model::violation::ViolationQueue;
+use crate::search::breadth_first::Continuation;
 use crate::search::limits::{Limits, Progress};
 use crate::search::liveness::Property;
-use crate::search::{check, Error, SearchOptions, Strategy};
+use crate::search::{check_continuing, Error, SearchOptions, Strategy};
 
 /// The options of a [`Specification`].
 #[derive(Clone, Default)]
@@ -130,6 +133,9 @@ struct SpecificationContext {
     /// The source of `TLCGet("queue")`, if the specification may read it.
     queue: Option<Mutex<QueueTracker>>,
     stop_reason: OnceLock<String>,
+    /// `true` if violations of invariants and action properties go to `violations`, and do not stop the search.
+    is_continuing: AtomicBool,
+    violations: ViolationQueue,
 }
 
 /// The text with which the evaluator begins the message of a failed `Assert`.
@@ -240,6 +246,8 @@ impl Specification {
             witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
             queue,
             stop_reason: OnceLock::new(),
+            is_continuing: AtomicBool::new(false),
+            violations: ViolationQueue::default(),
             program: Arc::new(program),
         };
         Ok(Self { context: Arc::new(context), properties, has_started: AtomicBool::new(false) })
@@ -251,16 +259,51 @@ impl Specification {
         self.context.program.has_behaviour()
     }
 
-    /// Model-checks this system with [`check`], using the liveness properties from its configuration. A specification
-    /// that uses `TLCGet` or `TLCSet` is checked on one thread.
+    /// Model-checks this system with [`check`](crate::check), using the liveness properties from its configuration.
+    /// A specification that uses `TLCGet` or `TLCSet` is checked on one thread.
     ///
     /// # Errors
     ///
-    /// Fails in the same cases as [`check`].
+    /// Fails in the same cases as [`check`](crate::check).
     pub fn check(&self, search: &SearchOptions, on_progress: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
+        self.search(search, None, on_progress)
+    }
+
+    /// Model-checks this system like [`check`](Self::check), but goes on after a violation of an invariant or an action
+    /// property, as TLC does with `-continue`. Each such violation is passed to `on_violation` with its trace, and is
+    /// not part of the report. The trace is empty if a limit was reached before it could be reconstructed.
+    ///
+    /// Any other violation or error ends the search. Only breadth-first search can continue.
+    ///
+    /// # Errors
+    ///
+    /// Fails in the same cases as [`check`](Self::check).
+    pub fn check_continuing(
+        &self,
+        search: &SearchOptions,
+        on_progress: &(dyn Fn(Progress) + Sync),
+        on_violation: &(dyn Fn(&Failure, &[State]) + Sync),
+    ) -> Result<Report, Error> {
+        let continuation = Continuation { queue: &self.context.violations, on_violation };
+        self.search(search, matches!(search.way, Strategy::BreadthFirst).then_some(continuation), on_progress)
+    }
+
+    fn search(
+        &self,
+        search: &SearchOptions,
+        continuation: Option<Continuation<'_>>,
+        on_progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<Report, Error> {
+        self.context.is_continuing.store(continuation.is_some(), Ordering::Relaxed);
         let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
         self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
-        check(self, &self.properties, &SearchOptions { threads, ..search.clone() }, on_progress)
+        check_continuing(
+            self,
+            &self.properties,
+            &SearchOptions { threads, ..search.clone() },
+            continuation,
+            on_progress,
+        )
     }
 
     /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.

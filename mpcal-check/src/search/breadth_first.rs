@@ -4,6 +4,7 @@
 //! next level's frontier. They pause together at the end of a level, and whenever the visited set must be spilled, or a
 //! checkpoint or a liveness check is due.
 
+mod continuation;
 mod counterexample;
 mod initial;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
 
+pub(crate) use self::continuation::Continuation;
 use self::counterexample::FailedState;
 use crate::model::deltas::ComponentChanges;
 use crate::model::expansion::Expansion;
@@ -106,6 +108,7 @@ struct BreadthFirstSearch<'s, 'm, S: System> {
     /// the block's states from that one on.
     unchecked: Mutex<Vec<(usize, Vec<u32>)>>,
     liveness: Option<Mutex<&'s mut LivenessMonitor<'m, S>>>,
+    continuation: Option<Continuation<'s>>,
     /// `true` if the search passes its expansions to `liveness`.
     is_recording: bool,
     /// The size of the visited set at which the threads pause for a liveness check.
@@ -157,7 +160,7 @@ pub fn breadth_first<S: System>(
 where
     S::Worker: Send,
 {
-    monitored_breadth_first(system, options, &options.deadline(), None, on_progress)
+    monitored_breadth_first(system, options, &options.deadline(), None, None, on_progress)
 }
 
 /// Implements [`breadth_first`]. The search also stops once a periodic check of `liveness` has an outcome.
@@ -166,6 +169,7 @@ pub(crate) fn monitored_breadth_first<S: System>(
     options: &Options,
     deadline: &Deadline,
     liveness: Option<&mut LivenessMonitor<'_, S>>,
+    continuation: Option<Continuation<'_>>,
     on_progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<SearchResult, Error>
 where
@@ -201,6 +205,7 @@ where
         is_recording: is_new && liveness.as_ref().is_some_and(|monitor| monitor.can_record()),
         liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due()),
         liveness: liveness.map(Mutex::new),
+        continuation,
         stop: AtomicBool::new(false),
         incomplete: AtomicBool::new(false),
         may_exceed_limit: AtomicBool::new(false),
@@ -215,6 +220,7 @@ where
     // A checkpoint has no generated states if its search stopped among the initial states. They are then listed again.
     if counts.generated == 0 {
         search.start(&mut workers[0], &mut frontiers.next).map_err(to_error)??;
+        search.report_violations(&to_error)?;
         if !*search.stop.get_mut() {
             frontiers.advance();
             search.visited.advance();
@@ -226,9 +232,14 @@ where
             *search.generated.get_mut() = generated;
         }
     }
+    // A resumed search must leave the phase of the initial states too.
+    search.report_violations(&to_error)?;
     while frontiers.level.len() > 0 && !search.stop.load(Ordering::Relaxed) {
         search.explore_level(&mut frontiers, &mut workers).map_err(to_error)?;
         search.visited.resolve_pending().map_err(to_error)?;
+        if search.failure.get_mut().is_none() {
+            search.report_violations(&to_error)?;
+        }
         if search.may_exceed_limit.swap(false, Ordering::Relaxed) && search.exceeds_state_limit() {
             search.stop_at_limit();
         }
@@ -256,6 +267,7 @@ where
     // twice.
     let taken = taken(&workers);
     let failure = search.counterexample(&mut frontiers, &mut workers[0], &to_error)?;
+    search.report_violations(&to_error)?;
     if let Some(counterexample) = failure.as_ref().filter(|_| system.checks_states_on_discovery()) {
         depth = depth.max(counterexample.steps.len() as u64 + 1);
     }
@@ -319,6 +331,8 @@ where
         let Some(mut monitor) = self.liveness.as_ref().filter(|_| is_due).map(Mutex::lock) else { return false };
         let counts = self.counts(self.last_report.lock().depth, 0);
         monitor.check_partial(counts, self.deadline, self.on_progress);
+        // The monitor may have expanded states itself. Their violations are the search's to find.
+        self.continuation.iter().for_each(|continuation| drop(continuation.queue.take()));
         self.liveness_due = monitor.due() + self.excluded.load(Ordering::Relaxed);
         if !monitor.has_outcome() && self.is_over() {
             self.stop_at_limit();

@@ -11,8 +11,8 @@ use crate::base::source::{Source, Sources};
 use crate::base::stack::with_stack;
 use crate::front::community::library_module;
 use crate::front::load::ModuleReader;
-use crate::front::spec::bundle;
 use crate::front::spec::load::{load, Translated};
+use crate::front::spec::{bundle, invariants};
 use crate::syntax;
 use crate::syntax::ast::Unit;
 
@@ -28,6 +28,9 @@ pub struct SpecOptions {
     pub follow_tlc: bool,
     /// The codes of the warnings to treat as errors.
     pub deny: Vec<String>,
+    /// Expressions to check as invariants after those of the configuration, as with TLC's flag `-inv`. They can use
+    /// every name of the root module.
+    pub invariants: Vec<String>,
 }
 
 /// A TLA+ specification and its TLC configuration, parsed and resolved for the model checker.
@@ -88,9 +91,13 @@ impl SpecCompilation {
         let mut sources = Sources::new(root.source.clone());
         let configuration = options.configuration.as_ref().and_then(|file| sources.add(bundle::configuration(file)));
         let mut configuration_problems = Diagnostics::default();
-        let configuration = configuration
+        let mut configuration = configuration
             .map(|file| (crate::front::configuration::parse(file, &mut configuration_problems), file.span(0..0)));
-        let files = load(&root, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
+        if let Some((configuration, start)) = &mut configuration {
+            invariants::configure(&options.invariants, configuration, *start);
+        }
+        let appendix = invariants::module(&options.invariants);
+        let files = load(&root, appendix, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
         let check_deadlock = configuration.as_ref().and_then(|(configuration, _)| configuration.check_deadlock);
         let Translator { has_mpcal_block, failure, .. } = translator;
         if let Some(failure) = failure {
@@ -105,7 +112,9 @@ impl SpecCompilation {
         let configuration = configuration.as_ref().map(|(configuration, start)| (configuration, *start));
         let spec = is_parsed
             .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
-        Self { sources, diagnostics: out.sorted(), spec: spec.flatten(), check_deadlock, has_mpcal_block }
+        let mut spec = spec.flatten();
+        spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
+        Self { sources, diagnostics: out.sorted(), spec, check_deadlock, has_mpcal_block }
     }
 
     /// Returns the evaluator's input, or `None` if there is an error or no configuration.

@@ -95,6 +95,12 @@ impl Configuration {
         }
     }
 
+    /// Adds the entry `INVARIANT name`. Diagnostics about it point to `span`.
+    pub(crate) fn add_invariant(&mut self, name: Symbol, span: Span) {
+        let section = SectionSupport::Checked(Role::Invariant);
+        self.named.push(SectionEntry { keyword: "INVARIANT", section, name, span });
+    }
+
     /// Returns the names and values of the entries `name = value`.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.overrides.iter().filter_map(|one| Some((one.name.to_string(), value(one.value()?))))

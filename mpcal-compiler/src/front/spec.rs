@@ -1,6 +1,7 @@
 //! The front end for plain TLA+: from a root module and a TLC configuration to the evaluator's [`Spec`].
 //!
 //! 1. [`load`] parses the root module and the modules that it needs, which [`bundle`] may find in the same file.
+//!    It adds the definitions of [`invariants`] to the root module.
 //! 2. [`modules`] resolves each module once, as SANY does, into a [`program::Program`]. It uses [`expr`],
 //!    [`mod@reference`] and [`selection`] for expressions, and [`level`] to check their levels.
 //! 3. [`overrides`] matches the configuration's `CONSTANTS` with the program's constants and definitions.
@@ -11,6 +12,7 @@
 pub(crate) mod bundle;
 mod expr;
 mod instantiate;
+pub(crate) mod invariants;
 mod level;
 pub(crate) mod load;
 mod modules;

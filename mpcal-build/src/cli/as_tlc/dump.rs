@@ -109,7 +109,7 @@ pub(super) fn trace(outcome: &Outcome<'_>) -> Option<Json> {
     }
     let action = |state: &State| {
         let label = state.step.as_ref().map_or("", |(_, label)| label);
-        let location = outcome.action_span(label).map(|span| {
+        let location = outcome.traces().action_span(label).map(|span| {
             let (module, [line, column, end_line, end_column]) = extent(outcome.compilation.sources(), span);
             json!({
                 "beginLine": line, "beginColumn": column, "endLine": end_line, "endColumn": end_column, "module": module,

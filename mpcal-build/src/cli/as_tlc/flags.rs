@@ -11,6 +11,9 @@ Usage: mpcal-build as-tlc [FLAGS] MODULE[.tla]
   -config FILE          use this configuration instead of MODULE.cfg
   -workers N|auto       search on N threads (default: 1)
   -deadlock             do not report deadlocks
+  -inv EXPR             also check this expression as an invariant
+  -invlevel N           report the first behaviour of N states as a violation
+  -continue             report every violation of an invariant or an action property, and go on
   -simulate [num=N]     take random walks, N for each worker; -generate is the same
   -depth N              end each walk after N steps (default: 100)
   -seed N               seed the walks and the random operators
@@ -56,10 +59,7 @@ const IGNORED_WITH_VALUE: [&str; 8] =
     ["-fp", "-fpmem", "-fpbits", "-aril", "-lncheck", "-maxSetSize", "-teSpecOutDir", "-jar"];
 
 /// The flags of TLC that are not implemented, each with what to do instead.
-const REFUSED: [(&str, &str); 8] = [
-    ("-continue", "the search always stops at the first violation"),
-    ("-inv", "define the invariant in the module and list it in the configuration"),
-    ("-invlevel", "define an invariant on TLCGet(\"level\") and list it in the configuration"),
+const REFUSED: [(&str, &str); 5] = [
     ("-postCondition", "list the operator under POSTCONDITION in the configuration"),
     ("-generateSpecTE", "use -dumpTrace json FILE"),
     ("-loadTrace", "run TLC itself"),
@@ -84,6 +84,10 @@ pub(super) struct Flags {
     pub(super) workers: usize,
     pub(super) allows_deadlock: bool,
     pub(super) allows_commands: bool,
+    /// The expressions to check as invariants, in addition to those of the configuration.
+    pub(super) invariants: Vec<String>,
+    /// `true` if the search goes on after a violation of an invariant or an action property.
+    pub(super) continues: bool,
     /// The number of random walks for each worker, or `None` for an exhaustive search.
     pub(super) walks: Option<u64>,
     /// `true` if the walks were requested with `-generate`, which only `TLCGet("config")` reveals.
@@ -126,9 +130,10 @@ impl Flags {
         if flags.module.as_os_str().is_empty() && !flags.wants_help {
             return Err("Missing input TLA+ module.".to_owned());
         }
-        let needs_breadth_first = flags.dump.is_some() || flags.dot.is_some() || flags.recover.is_some();
+        let needs_breadth_first =
+            flags.dump.is_some() || flags.dot.is_some() || flags.recover.is_some() || flags.continues;
         if needs_breadth_first && (flags.walks.is_some() || flags.depth_first.is_some()) {
-            return Err("-dump and -recover cannot be combined with -simulate or -dfid.".to_owned());
+            return Err("-continue, -dump and -recover cannot be combined with -simulate or -dfid.".to_owned());
         }
         Ok(flags)
     }
@@ -146,6 +151,9 @@ impl Flags {
                 self.workers = Some(count).filter(|count| *count > 0).ok_or("-workers needs at least one worker.")?;
             }
             "-deadlock" => self.allows_deadlock = true,
+            "-inv" => self.invariants.push(rest.value(flag)?.to_owned()),
+            "-invlevel" => self.invariants.push(level_bound(rest.number(flag)?)),
+            "-continue" => self.continues = true,
             "--allow-commands" => self.allows_commands = true,
             "-simulate" | "-generate" => {
                 self.is_generating = flag == "-generate";
@@ -252,6 +260,12 @@ impl<'a> Arguments<'a> {
 
 fn number<T: FromStr>(flag: &str, text: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("{flag} needs a number, but was given {text}."))
+}
+
+/// Returns the invariant `TLCGet("level") < bound`, in a form that needs no module to be extended.
+fn level_bound(bound: i32) -> String {
+    let instances = "__Levels == INSTANCE TLC __Numbers == INSTANCE Naturals";
+    format!("LET {instances} IN __Numbers!<(__Levels!TLCGet(\"level\"), {})", bound.max(0))
 }
 
 fn with_suffix(name: &str, suffix: &str) -> PathBuf {

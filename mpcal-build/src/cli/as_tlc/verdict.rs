@@ -17,23 +17,36 @@ pub(super) struct Outcome<'o> {
     pub(super) out: &'o Printer,
 }
 
-impl Outcome<'_> {
+/// A printer of violations and their traces. It needs no report, so it also works during a search.
+pub(super) struct TracePrinter<'o> {
+    pub(super) system: &'o Specification,
+    pub(super) compilation: &'o SpecCompilation,
+    pub(super) flags: &'o Flags,
+    pub(super) out: &'o Printer,
+}
+
+impl<'o> Outcome<'o> {
+    pub(super) fn traces(&self) -> TracePrinter<'o> {
+        let Self { system, compilation, flags, out, .. } = *self;
+        TracePrinter { system, compilation, flags, out }
+    }
+
     /// Prints the verdict with its counterexample, and returns the exit code. Without a violation, this first checks
     /// the postconditions.
     pub(super) fn print_verdict(&self) -> Status {
         match &self.report.verdict {
             Verdict::Holds => self.conclude(),
-            Verdict::Violated(failure, states) => self.print_violation(failure.as_ref(), states),
+            Verdict::Violated(failure, states) => self.traces().print_violation(failure.as_ref(), states),
             Verdict::Unmet(name, states, back_to) => {
                 self.out.error(Code::TemporalPropertyViolated, &format!("Temporal property {name} was violated.\n"));
                 if !states.is_empty() {
                     self.out.error(Code::Counterexample, "The following behavior constitutes a counter-example:\n");
                 }
                 if let Some((back_to, (last, others))) = back_to.zip(states.split_last()) {
-                    self.print_states(others);
-                    self.out.back_to_state(back_to + 1, &self.action(last));
+                    self.traces().print_states(others);
+                    self.out.back_to_state(back_to + 1, &self.traces().action(last));
                 } else if !states.is_empty() {
-                    self.print_states(states);
+                    self.traces().print_states(states);
                     self.out.state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }
                 if self.system.is_safety_property(name) {
@@ -57,9 +70,12 @@ impl Outcome<'_> {
         }
         if let Err(failure) = self.system.check_postconditions(report) {
             let at = |name: &str| {
-                let all =
-                    self.spec().into_iter().flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
-                let body = all.filter(|named| *named.name == *name).find_map(|named| self.body(&named.term));
+                let all = self
+                    .traces()
+                    .spec()
+                    .into_iter()
+                    .flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
+                let body = all.filter(|named| *named.name == *name).find_map(|named| self.traces().body(&named.term));
                 let span = body.map(|body| Span { start: body.location.start, end: body.location.end });
                 span.map(|span| format!(" at {}", location(self.compilation.sources(), span))).unwrap_or_default()
             };
@@ -89,8 +105,47 @@ impl Outcome<'_> {
         Status::Success
     }
 
+    /// Prints the coverage, if it was requested, and the final counts. `left` is the number of unexplored states.
+    pub(super) fn print_statistics(&self, left: u64) {
+        let Self { out, flags, .. } = *self;
+        let Report { generated, distinct, depth, elapsed, is_by_walks, .. } = *self.report;
+        if flags.has_coverage {
+            self.print_coverage();
+        }
+        let phase = if is_by_walks { Phase::Walks } else { Phase::States };
+        let is_complete = matches!(self.report.verdict, Verdict::Holds) && !self.report.incomplete;
+        let left = if is_complete { 0 } else { left };
+        if is_by_walks || (out.is_tool && flags.depth_first.is_none()) {
+            out.progress(&Progress { phase, generated, distinct, depth, left, elapsed });
+        }
+        let counts = format!("{generated} states generated, {distinct} distinct states found");
+        if is_by_walks {
+            let seed = flags.seed;
+            let text = format!("The number of states generated: {generated}\nSimulation using seed {seed} and aril 0");
+            out.info(Code::StatisticsSimulation, &text);
+        } else if flags.depth_first.is_some() {
+            out.info(Code::StatisticsDepthFirst, &format!("{counts}."));
+        } else {
+            out.info(Code::Statistics, &format!("{counts}, {left} states left on queue."));
+            out.info(Code::Depth, &format!("The depth of the complete state graph search is {depth}."));
+        }
+    }
+
+    fn print_coverage(&self) {
+        self.out.info(Code::CoverageStart, &format!("The coverage statistics at {}", now()));
+        for (_, label, count) in &self.report.taken {
+            self.out.info(Code::CoverageHeading, &self.traces().heading(label));
+            let span = self.traces().action_span(label);
+            let place = span.map_or_else(|| label.clone(), |span| location(self.compilation.sources(), span));
+            self.out.info(Code::CoverageCount, &format!("  {place}: {count}"));
+        }
+        self.out.info(Code::CoverageEnd, "End of statistics.");
+    }
+}
+
+impl<'o> TracePrinter<'o> {
     /// Prints a safety violation or an evaluation error. `failure` is `None` for a deadlock.
-    fn print_violation(&self, failure: Option<&Failure>, states: &[State]) -> Status {
+    pub(super) fn print_violation(&self, failure: Option<&Failure>, states: &[State]) -> Status {
         let invariants = self.spec().map_or(&[][..], |spec| &spec.invariants);
         let properties = self.spec().map_or(&[][..], |spec| &spec.properties);
         // TLC checks a property of the form `[]P` as an invariant.
@@ -156,12 +211,12 @@ impl Outcome<'_> {
             && !self.system.properties().iter().any(|liveness| *liveness.name == *name)
     }
 
-    fn spec(&self) -> Option<&Spec> {
+    fn spec(&self) -> Option<&'o Spec> {
         self.compilation.spec()
     }
 
     /// Returns the body of the definition that `term` uses, or `None` if it is not the use of a definition.
-    fn body(&self, term: &Term) -> Option<&Term> {
+    fn body(&self, term: &Term) -> Option<&'o Term> {
         let TermKind::Call(definition, _) = &term.kind else { return None };
         Some(&self.spec()?.definitions.get(definition.0 as usize)?.body)
     }
@@ -194,43 +249,6 @@ impl Outcome<'_> {
             Some(span) => format!("<{label} {}>", location(self.compilation.sources(), span)),
             None => format!("<{label}>"),
         }
-    }
-
-    /// Prints the coverage, if it was requested, and the final counts. `left` is the number of unexplored states.
-    pub(super) fn print_statistics(&self, left: u64) {
-        let Self { out, flags, .. } = *self;
-        let Report { generated, distinct, depth, elapsed, is_by_walks, .. } = *self.report;
-        if flags.has_coverage {
-            self.print_coverage();
-        }
-        let phase = if is_by_walks { Phase::Walks } else { Phase::States };
-        let is_complete = matches!(self.report.verdict, Verdict::Holds) && !self.report.incomplete;
-        let left = if is_complete { 0 } else { left };
-        if is_by_walks || (out.is_tool && flags.depth_first.is_none()) {
-            out.progress(&Progress { phase, generated, distinct, depth, left, elapsed });
-        }
-        let counts = format!("{generated} states generated, {distinct} distinct states found");
-        if is_by_walks {
-            let seed = flags.seed;
-            let text = format!("The number of states generated: {generated}\nSimulation using seed {seed} and aril 0");
-            out.info(Code::StatisticsSimulation, &text);
-        } else if flags.depth_first.is_some() {
-            out.info(Code::StatisticsDepthFirst, &format!("{counts}."));
-        } else {
-            out.info(Code::Statistics, &format!("{counts}, {left} states left on queue."));
-            out.info(Code::Depth, &format!("The depth of the complete state graph search is {depth}."));
-        }
-    }
-
-    fn print_coverage(&self) {
-        self.out.info(Code::CoverageStart, &format!("The coverage statistics at {}", now()));
-        for (_, label, count) in &self.report.taken {
-            self.out.info(Code::CoverageHeading, &self.heading(label));
-            let span = self.action_span(label);
-            let place = span.map_or_else(|| label.clone(), |span| location(self.compilation.sources(), span));
-            self.out.info(Code::CoverageCount, &format!("  {place}: {count}"));
-        }
-        self.out.info(Code::CoverageEnd, "End of statistics.");
     }
 }
 

@@ -62,10 +62,14 @@ impl SpecificationContext {
     }
 
     /// Checks the invariants in the current state, and the initial conditions of properties if its level is 1.
+    ///
+    /// `state` is the current state, or `None` if it is only being repeated for a trace.
     #[inline]
-    fn check_current(&self, evaluator: &mut Evaluator, level: u32) -> Result<(), Failure> {
+    fn check_current(&self, evaluator: &mut Evaluator, state: Option<&StateVector>, level: u32) -> Result<(), Failure> {
         let checks = self.program.checks();
-        if let Some(check) = self.first_false(&checks.invariants, |predicate| evaluator.holds(predicate))? {
+        if self.is_continuing() {
+            state.map_or(Ok(()), |state| self.queue_false_invariants(evaluator, state))?;
+        } else if let Some(check) = self.first_false(&checks.invariants, |predicate| evaluator.holds(predicate))? {
             return Err(Failure::Invariant(check.name.clone()));
         }
         for Check { name, predicate, .. } in if level == 1 { &checks.initial[..] } else { &[] } {
@@ -98,16 +102,32 @@ impl SpecificationContext {
         Ok(())
     }
 
-    /// Checks the selected step. Returns `true` if the search must follow it, and the action property that it violates.
+    /// Checks the selected step, which leads from `state` to the successor with the index `at`. Returns `true` if the
+    /// search must follow it, and the action property that it violates.
     #[inline]
-    fn check_step(&self, evaluator: &mut Evaluator, weight: u32) -> Result<(bool, Violation<'_>), Failure> {
+    fn check_step(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+        at: usize,
+        weight: u32,
+    ) -> Result<(bool, Violation<'_>), Failure> {
         let checks = self.program.checks();
         let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
         let is_allowed = is_inside
             && self.first_false(&checks.action_constraints, |predicate| evaluator.holds(predicate))?.is_none();
         // A dropped state that fails an invariant is followed all the same, so that the search reports it.
-        let is_followed = is_allowed
-            || !checks.invariants.iter().all(|check| evaluator.holds_next(check.predicate).is_ok_and(|holds| holds));
+        let mut is_followed = is_allowed;
+        for check in if is_allowed { &[] } else { &checks.invariants[..] } {
+            match evaluator.holds_next(check.predicate) {
+                Ok(true) => continue,
+                Ok(false) if self.is_continuing() => {
+                    self.queue_step(evaluator, state, at, Failure::Invariant(check.name.clone()));
+                }
+                Ok(false) | Err(_) => is_followed = true,
+            }
+            break;
+        }
         if is_inside && !checks.possibilities.is_empty() && !evaluator.is_muted() {
             self.count_witnesses(false, weight, |predicate| evaluator.holds_next(predicate))?;
             if is_allowed {
@@ -116,12 +136,17 @@ impl SpecificationContext {
         }
         // The step is followed even if an action property has no value on it, because TLC checks the invariants first.
         let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
+        if let (Ok(Some(check)), true) = (&violated, self.is_continuing()) {
+            let action = Action { process: 0, way: at as u32 };
+            self.queue_step(evaluator, state, at, Failure::Property(check.name.clone(), action));
+            return Ok((is_followed, Ok(None)));
+        }
         Ok((is_followed || matches!(violated, Ok(Some(_))), violated))
     }
 
     /// Returns the change to the level component for a step from a state with this level, if there is one.
     #[inline]
-    fn level_change(&self, level: u32) -> Option<[u32; 2]> {
+    pub(super) fn level_change(&self, level: u32) -> Option<[u32; 2]> {
         self.max_level.filter(|max| level < *max).map(|_| [self.program.width() as u32, level + 1])
     }
 }
@@ -152,7 +177,8 @@ impl SpecificationWorker {
         let Self { context, evaluator, parts, taken, uncounted, .. } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
         if !context.program.is_stateful() {
-            context.check_current(evaluator, level)?;
+            let is_new = !evaluator.is_muted();
+            context.check_current(evaluator, is_new.then_some(state), level)?;
         } else if !evaluator.is_muted() {
             // An invariant may read the statistics or change a register, so it is not evaluated again for a trace.
             context.program.update_statistics(|statistics| {
@@ -161,7 +187,7 @@ impl SpecificationWorker {
                 statistics.generated += u64::from(level == 1);
                 statistics.diameter = statistics.diameter.max(level.into());
             });
-            context.check_current(evaluator, level)?;
+            context.check_current(evaluator, Some(state), level)?;
         }
         if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
             return Ok(StateStatus::Excluded);
@@ -181,7 +207,7 @@ impl SpecificationWorker {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
             let (is_followed, violated) = if has_step_checks {
                 evaluator.select(at);
-                context.check_step(evaluator, weight)?
+                context.check_step(evaluator, state, at, weight)?
             } else {
                 (true, Ok(None))
             };
@@ -333,7 +359,7 @@ impl Worker for SpecificationWorker {
         let is_constrained = level == 1 && !context.program.is_stateful();
         let constraints = if is_constrained { &context.program.checks().constraints[..] } else { &[] };
         let result = context.first_false(constraints, |predicate| evaluator.holds(predicate));
-        let result = result.and_then(|_| context.check_current(evaluator, level));
+        let result = result.and_then(|_| context.check_current(evaluator, Some(state), level));
         self.evaluator.mute(false);
         result
     }

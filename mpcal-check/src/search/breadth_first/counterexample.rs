@@ -83,7 +83,7 @@ where
     /// replayed in turn, until one can be followed to its end.
     ///
     /// Returns `Ok(None)` if the system abandons an evaluation before that.
-    fn trace_to(
+    pub(super) fn trace_to(
         &self,
         FailedState { key, state, failure, .. }: &FailedState,
         worker: &mut S::Worker,

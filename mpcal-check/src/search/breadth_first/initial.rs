@@ -46,7 +46,8 @@ where
     }
 
     /// Adds the batch of initial states `rows`. `may_be_far` is `true` if it may take long until they are expanded, or
-    /// if they never will be. A system that checks states on discovery then has them checked now.
+    /// if they never will be. A system that checks states on discovery then has them checked now. So has a
+    /// search that continues after violations.
     fn add_initial(
         &self,
         rows: &StateVector,
@@ -64,7 +65,8 @@ where
         let entries: Vec<_> = keys.iter().map(|key| VisitedEntry::new(*key, None)).collect();
         self.generated.fetch_add(entries.len() as u64, Ordering::Relaxed);
         let mut monitor = self.recorder();
-        let mut is_checking = may_be_far && self.system.checks_states_on_discovery();
+        let is_wanted = may_be_far || self.continuation.is_some();
+        let mut is_checking = is_wanted && self.system.checks_states_on_discovery();
         for at in self.visited.add_all(&entries).into_iter().map(|at| at as usize) {
             next.push(states[at], ComponentChanges::default())?;
             monitor.iter_mut().for_each(|monitor| monitor.record_initial(keys[at], states[at]));

@@ -60,15 +60,23 @@ impl Files {
 
 /// Parses the root module and loads the modules that it needs. `sources` must start with the root module's file.
 ///
-/// Each of the user's other files is passed through `translate`.
+/// Each of the user's other files is passed through `translate`. The units of the module `appendix` are appended to
+/// those of the root module.
 pub(crate) fn load(
     root: &Translated,
+    appendix: Option<Source>,
     reader: &ModuleReader<'_>,
     translate: &mut dyn FnMut(Source) -> Translated,
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Files {
-    let root = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
+    let mut root = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
+    if let Some(source) = appendix.and_then(|source| sources.add(source)) {
+        let File { module, instantiates, .. } = parse(source, false, false, out);
+        root.module.units.extend(module.units);
+        root.module.instantiates.extend(module.instantiates);
+        root.instantiates.extend(instantiates);
+    }
     warn_module_name(sources.model(), &root.module, out);
     let index: HashMap<_, _> = root.module.name.iter().map(|name| (name.text, 0)).collect();
     let mut requested: HashSet<_> = index.keys().copied().collect();
