@@ -39,9 +39,9 @@ pub(super) struct EvalContext<'r> {
     /// The choices that select which execution path of the critical section to run. Entry `n` is the index of the
     /// alternative to take at the `n`-th `either` or `with`. Choices beyond the list take their first alternative.
     pub(super) plan: Vec<usize>,
-    /// The sets that the `with` statements of the latest execution path chose from, with their sizes, cached for the next
+    /// The elements that the `with` statements of the latest execution path chose from, cached for the next
     /// path. Entry `n` belongs to the path's `n`-th nondeterministic choice.
-    pub(super) options: Vec<Option<(Handle, usize)>>,
+    pub(super) options: Vec<Vec<Handle>>,
     /// The nondeterministic choices made so far on this execution path, as pairs (chosen index, number of options).
     pub(super) trace: Vec<(usize, usize)>,
     /// The evaluator, which holds the names that `with` and reads have bound. It is started on first use.
@@ -239,14 +239,7 @@ impl<'r> EvalContext<'r> {
     }
 
     pub(super) fn elements(&self, set: &Expr) -> Eval<Vec<Value>> {
-        self.evaluate(set, |session, set| {
-            let (set, len) = session.enumerate(set)?;
-            let element = |at| {
-                let element = session.element(set, at);
-                session.export(element)
-            };
-            (0..len).map(element).collect()
-        })
+        self.evaluate(set, |session, set| session.elements(set)?.into_iter().map(|e| session.export(e)).collect())
     }
 
     /// Returns the first element of a set, and an upper bound on its size.

@@ -196,18 +196,36 @@ impl<'r> EvalContext<'r> {
         Ok(chosen)
     }
 
-    /// Nondeterministically chooses an element of `set`, for `with (x \in set)`.
+    /// Nondeterministically chooses an element of `set`, for `with (x \in set)`. `keep` may reject elements in advance.
     ///
     /// A critical section runs again for each combination of choices. If the previous run reached this choice in the
-    /// same way, its set is normally reused instead of evaluating `set` again.
-    fn pick(&mut self, set: &'r Expr) -> Result<Handle, PathStop> {
+    /// same way, its elements are normally reused instead of evaluating `set` again.
+    fn pick(&mut self, set: &Expr, mut keep: impl FnMut(&mut Self, Handle) -> bool) -> Result<Handle, PathStop> {
         let at = self.trace.len();
-        let known = self.options.get(at).copied().flatten().filter(|_| at < self.plan.len() && self.matcher.is_none());
-        let (set, len) = known.map_or_else(|| self.evaluate(set, Session::enumerate), Ok)?;
-        self.options.resize(self.options.len().max(at + 1), None);
-        self.options[at] = Some((set, len));
-        let chosen = self.choose(len)?;
-        Ok(self.session().element(set, chosen))
+        if at >= self.plan.len() || self.matcher.is_some() {
+            let mut elements = self.evaluate(set, Session::elements)?;
+            elements.retain(|element| keep(self, *element));
+            self.options.resize_with(at + 1, Vec::new);
+            self.options[at] = elements;
+        }
+        let chosen = self.choose(self.options[at].len())?;
+        Ok(self.options[at][chosen])
+    }
+
+    /// Returns the steps at the start of `steps` that lead up to an `await`, and that neither change nor choose anything.
+    ///
+    /// A `with` runs them for each element before it chooses one, so that the section does not run again from its start
+    /// for an element that blocks.
+    fn filter_of(&self, steps: &'r [Step]) -> &'r [Step] {
+        let is_pure = |step: &&Step| match step {
+            Step::Read { parameter, .. } => self.target(*parameter).mapping.is_none(),
+            step => matches!(step, Step::Let { .. } | Step::Await(_)),
+        };
+        let pure = &steps[..steps.iter().take_while(is_pure).count()];
+        let last = pure.iter().rposition(|step| matches!(step, Step::Await(_)));
+        // The reports of waiting processes and of type coverage need each step to run where it stands, and only once.
+        let is_allowed = self.blocked_at.is_none() && self.matcher.is_none() && !self.program.is_counting;
+        last.filter(|_| is_allowed).map_or(&[], |last| &pure[..=last])
     }
 
     pub(super) fn block(&mut self, block: &'r Block) -> Result<(), PathStop> {
@@ -271,7 +289,7 @@ impl<'r> EvalContext<'r> {
                 Initial::None => Value::DEFAULT_INIT,
                 Initial::Value(e) => self.eval(e)?,
                 Initial::Element(e) => {
-                    let element = self.pick(e)?;
+                    let element = self.pick(e, |_, _| true)?;
                     self.session().export(element).map_err(Fault::of_evaluator)?
                 }
             };
@@ -315,7 +333,7 @@ impl<'r> EvalContext<'r> {
     }
 
     fn steps(&mut self, list: &'r [Step]) -> Result<(), PathStop> {
-        list.iter().try_for_each(|s| self.step(s).map_err(|stop| self.record_stop(s, stop)))
+        (1..).zip(list).try_for_each(|(next, s)| self.step(s, &list[next..]).map_err(|stop| self.record_stop(s, stop)))
     }
 
     /// Records the source location at which an execution path blocked or failed, and returns `stop` for the caller to
@@ -352,7 +370,8 @@ impl<'r> EvalContext<'r> {
         Fault { used_at: fault.used_at.or(Some(span).filter(|_| is_mapped)), ..fault }
     }
 
-    fn step(&mut self, step: &'r Step) -> Result<(), PathStop> {
+    /// Executes `step`, which the steps in `rest` follow.
+    fn step(&mut self, step: &'r Step, rest: &'r [Step]) -> Result<(), PathStop> {
         match step {
             Step::Let { bound, value, .. } => {
                 // As in TLC, an error in the value is reported only when the name is used.
@@ -368,7 +387,11 @@ impl<'r> EvalContext<'r> {
                 self.bind(*bound, Ok(value));
             }
             Step::Pick { bound, set } => {
-                let element = self.pick(set)?;
+                let filter = self.filter_of(rest);
+                let element = self.pick(set, |run, element| {
+                    run.bind(*bound, Ok(element));
+                    !matches!(run.steps(filter), Err(PathStop::Blocked))
+                })?;
                 self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {

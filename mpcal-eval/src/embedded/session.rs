@@ -111,17 +111,12 @@ impl<'e> Session<'e> {
         self.enter(|m| m.as_boolean(value.0))
     }
 
-    /// Builds a set, and returns it with the number of its elements.
+    /// Returns the elements of a set, in ascending order.
     ///
     /// # Errors
     /// Fails if the value is not a set, or is too large to build.
-    pub fn enumerate(&mut self, set: Handle) -> Result<(Handle, usize), Error> {
-        self.enter(|m| m.explicit_set(set.0).map(|set| (Handle(set), m.store.len(set))))
-    }
-
-    /// Returns the element at the position `at` of a set that [`enumerate`](Self::enumerate) has returned.
-    pub fn element(&mut self, set: Handle, at: usize) -> Handle {
-        Handle(self.state().machine.store.items(set.0)[at])
+    pub fn elements(&mut self, set: Handle) -> Result<Vec<Handle>, Error> {
+        self.enter(|m| m.explicit_set(set.0).map(|set| m.store.items(set).iter().copied().map(Handle).collect()))
     }
 
     /// Returns the first element of a set and an upper bound on its size, without building it. The bound saturates.

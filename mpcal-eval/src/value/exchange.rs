@@ -15,7 +15,7 @@ const LARGE: usize = 32;
 const TEMPLATE_COUNT: usize = 16;
 
 /// The estimated size in bytes of the imported values beyond which their addresses are forgotten.
-const MAX_IMPORTED_BYTES: usize = 64 << 20;
+const MAX_IMPORTED_BYTES: usize = 16 << 20;
 
 /// The conversion caches for one [`Store`]. They use the links of its nodes, so the store must not also be shared.
 #[derive(Default)]

@@ -4,10 +4,12 @@
 //! state vector as the canonical representative. If there is a view, it is evaluated on that representative, and states
 //! with equal views get the same fingerprint.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use foldhash::HashMap;
 use mpcal_compiler::eval::{Predicate, Process, Program, StateView};
-use mpcal_values::Value;
+use mpcal_values::{Address, Value};
 
 use super::ModelContext;
 use crate::model::fingerprint::Fingerprint;
@@ -31,12 +33,23 @@ struct Permutation {
     processes: Vec<usize>,
 }
 
-/// One thread's cache of permuted values for symmetry reduction, filled on demand.
-///
-/// The entry `[p][c][v]` is for the value with id `v` in element `c` of the state vector. It holds the id of the value
-/// that results from applying permutation `p`.
+/// One thread's cache of permuted values for symmetry reduction, filled on demand. It has one entry per permutation.
 #[derive(Default)]
-pub(super) struct ImageCache(Vec<Vec<Vec<Option<u32>>>>);
+pub(super) struct ImageCache(Vec<Images>);
+
+/// The cached results of one permutation.
+#[derive(Default)]
+struct Images {
+    /// The entry `[c][v]` is the id of the image of the value with id `v` in element `c` of the state vector.
+    numbers: Vec<Vec<Option<u32>>>,
+    parts: RefCell<PartImages>,
+}
+
+/// Recent collections with their images, by their addresses. Values that share a part thus have images that share one.
+type PartImages = HashMap<Address, [Value; 2]>;
+
+/// The number of entries of all [`PartImages`] of a thread at which they start again.
+const MAX_PARTS: usize = 1 << 18;
 
 impl Canonicalizer {
     /// Returns `true` if the TLC configuration has no `VIEW` and no `SYMMETRY` permutations. The search then never
@@ -58,7 +71,7 @@ impl Canonicalizer {
         let given = permutations(&value).ok_or("`SYMMETRY` is not a set of permutations of model values")?;
         for values in group(&given) {
             let place = |process: &Process| {
-                let to = process.map_values(&|value| image(value, &values));
+                let to = process.map_values(&|value| image(value, &values, &mut PartImages::default()));
                 let place = first.iter().position(|other| other.id() == to.id());
                 place.ok_or_else(|| {
                     format!(
@@ -118,16 +131,26 @@ fn group(generating_set: &[BTreeMap<Value, Value>]) -> Vec<BTreeMap<Value, Value
 
 /// Applies a symmetry permutation to `value`. Each TLC model value inside it, at any depth, is replaced as the map `by`
 /// specifies.
-fn image(value: &Value, by: &BTreeMap<Value, Value>) -> Value {
-    match value {
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) => value.clone(),
-        Value::Model(_) => by.get(value).unwrap_or(value).clone(),
-        Value::Set(set) => Value::Set(set.iter().map(|x| image(x, by)).collect()),
-        Value::Seq(items) => Value::Seq(items.iter().map(|x| image(x, by)).collect()),
-        Value::Function(function) => {
-            Value::function(function.iter().map(|(x, y)| (image(&x, by), image(y, by))).collect())
-        }
+fn image(value: &Value, by: &BTreeMap<Value, Value>, known: &mut PartImages) -> Value {
+    let Some(address) = value.address() else { return by.get(value).unwrap_or(value).clone() };
+    if let Some([_, image]) = known.get(&address) {
+        return image.clone();
     }
+    let mut of = |part: &Value| image(part, by, known);
+    let result = match value {
+        Value::Set(set) => Value::Set(set.iter().map(of).collect()),
+        Value::Seq(items) => Value::Seq(items.iter().map(of).collect()),
+        // A copy of a record shares its index of fields.
+        Value::Function(record) if record.keys().all(|key| matches!(key, Value::Str(_))) => {
+            let mut copy = record.clone();
+            record.iter().for_each(|(field, part)| copy.insert(field, of(part)));
+            Value::Function(copy)
+        }
+        Value::Function(function) => Value::function(function.iter().map(|(x, y)| (of(&x), of(y))).collect()),
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => value.clone(),
+    };
+    known.insert(address, [value.clone(), result.clone()]);
+    result
 }
 
 impl ModelContext {
@@ -146,15 +169,20 @@ impl ModelContext {
     /// `state` is already the smallest.
     fn representative(&self, state: &StateVector, ImageCache(images): &mut ImageCache) -> Option<Vec<u32>> {
         let permutations = &self.canonicalizer.permutations;
-        images.resize_with(permutations.len(), || vec![Vec::new(); state.len()]);
+        images
+            .resize_with(permutations.len(), || Images { numbers: vec![Vec::new(); state.len()], ..Images::default() });
         let (mut least, mut next) = (None::<Vec<u32>>, state.to_vec());
-        for (permutation, images) in permutations.iter().zip(images) {
-            for (at, (number, cached)) in state.iter().zip(images).enumerate() {
+        for (permutation, Images { numbers, parts }) in permutations.iter().zip(images) {
+            if parts.get_mut().len() * permutations.len() > MAX_PARTS {
+                parts.get_mut().clear();
+            }
+            for (at, (number, cached)) in state.iter().zip(numbers).enumerate() {
                 if cached.len() <= *number as usize {
                     cached.resize(*number as usize + 1, None);
                 }
                 let process = at.checked_sub(self.globals.len()).filter(|n| *n < self.processes.len());
-                let image = *cached[*number as usize].get_or_insert_with(|| self.image(permutation, at, *number));
+                let image =
+                    *cached[*number as usize].get_or_insert_with(|| self.image(permutation, parts, at, *number));
                 next[process.map_or(at, |n| self.globals.len() + permutation.processes[n])] = image;
             }
             if next[..] < *least.as_deref().unwrap_or(state) {
@@ -166,8 +194,8 @@ impl ModelContext {
 
     /// Applies a symmetry permutation to one element of a state vector, and returns the id of the permuted value. `at`
     /// is the element's index, and `number` is the value id that is stored there.
-    fn image(&self, permutation: &Permutation, at: usize, number: u32) -> u32 {
-        let of = |value: &Value| image(value, &permutation.values);
+    fn image(&self, permutation: &Permutation, parts: &RefCell<PartImages>, at: usize, number: u32) -> u32 {
+        let of = |value: &Value| image(value, &permutation.values, &mut parts.borrow_mut());
         if let Some(values) = self.globals.get(at) {
             return values.number(&of(values.value(number)));
         }
