@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 
 /// The crates that the `dev` profile optimizes.
-pub(crate) const OPTIMIZED: [&str; 5] = ["mpcal-check", "mpcal-compiler", "mpcal-eval", "mpcal-sim", "mpcal-values"];
+pub(crate) const OPTIMIZED: [&str; 4] = ["mpcal-check", "mpcal-eval", "mpcal-sim", "mpcal-values"];
 
 /// Returns the root directory of the repository.
 pub(crate) fn root() -> &'static Path {
