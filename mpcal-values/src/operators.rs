@@ -1,4 +1,4 @@
-//! The built-in operators of TLA+, called by generated code and by the interpreter.
+//! The built-in operators of TLA+, which generated code calls.
 //!
 //! An operator that can fail returns [`Eval`]. It fails where TLC would report an error, on 64-bit overflow, or if a
 //! set is too large to enumerate.
