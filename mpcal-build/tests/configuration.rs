@@ -322,7 +322,7 @@ fn a_specification_can_print_and_read_files_but_needs_a_flag_for_commands() {
 #[test]
 fn an_endless_list_of_initial_states_is_an_error() {
     let model = "---- MODULE M ----\nEXTENDS Naturals\n(* --mpcal M { variables x \\in [1..20 -> 1..20]; { a: skip } } *)\n====";
-    Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "too many to build");
+    Project::new(&[("M.tla", model)]).expect("verify M.tla", 1, "too large to enumerate");
 }
 
 #[test]

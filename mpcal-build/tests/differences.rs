@@ -108,6 +108,22 @@ fn each_difference_is_reported_at_its_expression() {
 }
 
 #[test]
+fn the_translation_gets_the_same_warnings() {
+    for (expression, message) in [
+        (r"CHOOSE e \in K : TRUE", "different order"),
+        ("SetToSeq(K)", "different order"),
+        ("FoldSet(LAMBDA k, acc : Append(acc, k), <<>>, K)", "different order"),
+        (r#"{1, 2, "none"}"#, "refuse to compare"),
+        ("ToString(<<1..3>>)", "ToString"),
+        ("2147483647 + 1", "32 bits"),
+    ] {
+        let found = Model::with_step(&format!("x := {expression}")).warnings("--as-tla");
+        assert!(matches!(&found[..], [(_, text)] if text.contains(message)), "{expression}: {found:?}");
+    }
+    assert_eq!(Model::with_step("x := FoldSet(LAMBDA k, n : n + 1, 0, K)").warnings("--as-tla"), []);
+}
+
+#[test]
 fn expressions_on_which_tlc_agrees_give_no_warning() {
     let expressions = [
         r#"CHOOSE e \in {"zeta", "alpha"} : e # "alpha""#,
@@ -123,11 +139,46 @@ fn expressions_on_which_tlc_agrees_give_no_warning() {
         r#"V \cup {1, 2}"#,
         r#"{<<"put", 1>>, <<"get", "key">>}"#,
         r#"{[a |-> 1], [b |-> "x"]}"#,
+        r#"x \in {0, 1} \cup {"a"}"#,
         r#"Len("ascii")"#,
         "2147483646 + 1",
         r"q = <<>> \/ Head(q) = 1",
     ];
     assert_eq!(Model::with_step(&format!("x := <<{}>>", expressions.join(", "))).warnings(""), []);
+}
+
+#[test]
+fn a_step_fails_where_the_generated_code_fails() {
+    for (expression, message) in [
+        ("Assert(TRUE, Head(q))", "non-empty sequence"),
+        (r"[i \in x..3 |-> 1 \div i][3]", "division by zero"),
+        (r"[i \in x..70000 |-> 1 \div i][3]", "division by zero"),
+        (r"\E i \in {j \in x..70000 : 1 \div (j - 5) < 0} : TRUE", "division by zero"),
+        (r"x \in {0} \cup Head(q)", "non-empty sequence"),
+        (r"{i : i \in {}, j \in Head(q)}", "non-empty sequence"),
+        (r#"{"a"} \in SUBSET {x}"#, "cannot be compared"),
+        (r"CHOOSE s \in SUBSET (x..25) : TRUE", "too large to enumerate"),
+        (r"\E i \in x..100000000 : i = 1", "too large to enumerate"),
+    ] {
+        let error = Model::with_step(&format!("x := {expression}")).report("")["error"].to_string();
+        assert!(error.contains(message), "{expression}: {error}");
+    }
+}
+
+#[test]
+fn action_properties_are_evaluated_as_in_tlc() {
+    let error = |definition: &str, value: &str, action: &str| {
+        let block = format!("variables x = 0; process (p = 1) {{ a: x := {value} }}");
+        let model = Model::new(definition, &block, &format!("[][{action}]_pc"), UNTYPED);
+        model.write("M.cfg", &format!("SPECIFICATION Spec PROPERTY Inv CONSTANTS {UNTYPED}"));
+        model.report("")["error"].to_string()
+    };
+    assert!(error("", r#""s""#, "~UNCHANGED x").contains("cannot be compared"));
+    for (comparison, is_violated) in [(">", false), ("<", true)] {
+        let grows = format!(r"RECURSIVE F(_, _) F(n, d) == IF n = 0 THEN d' {comparison} d ELSE F(n - 1, d)");
+        let error = error(&grows, "1", "F(2, x + 1)");
+        assert!(if is_violated { error.contains("Inv is violated") } else { error == "null" }, "{error}");
+    }
 }
 
 #[test]

@@ -37,7 +37,7 @@ use std::sync::Arc;
 use mpcal_values::Value;
 use thread_local::ThreadLocal;
 
-use self::session::SessionState;
+use self::session::ThreadState;
 pub use self::session::{Handle, Session};
 use crate::compile::{Compiler, Obligation, Predicate, Scoped, Temporal};
 use crate::difference::Difference;
@@ -70,7 +70,7 @@ pub struct Expressions {
     codes: Vec<Predicate>,
     parameters: Vec<Option<u32>>,
     /// The state of each thread's latest session, whose caches the next one reuses.
-    sessions: ThreadLocal<Cell<Option<Box<SessionState>>>>,
+    sessions: ThreadLocal<Cell<Option<Box<ThreadState>>>>,
 }
 
 // A session that ends in a panic discards its state.

@@ -120,7 +120,7 @@ pub(crate) struct Machine {
     pub(crate) withheld: u32,
     /// The differences that this thread has already added to the shared set.
     recorded: HashSet<(Location, Difference)>,
-    /// The number of evaluations of each [counted](crate::spec::Builtin::Counted) term.
+    /// The number of evaluations of each [counted](crate::spec::Builtin::WithCounter) term.
     pub(crate) counts: Vec<u64>,
     /// The work done so far, in units of roughly one loop iteration.
     pub(crate) work: u64,

@@ -324,12 +324,12 @@ pub enum Builtin {
     Length,
     /// `Cardinality(S)`.
     Cardinality,
-    /// `Assert(condition, message)`, whose message is evaluated only if the condition is false.
+    /// `Assert(condition, message)`.
     Assert,
     /// The value of the operand. Each evaluation increments the counter with this index.
-    Counted(u32),
+    WithCounter(u32),
     /// The value of the operand, for which TLC has this difference.
-    Differs(Difference),
+    WithDifference(Difference),
     /// The value of the first operand, a call of an operator that TLC implements in Java. The other operands are the
     /// arguments of the call, all of which TLC evaluates.
     LibraryCall,

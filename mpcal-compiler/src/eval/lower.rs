@@ -177,7 +177,7 @@ impl<'p> Lowering<'p> {
     pub(super) fn expr(&mut self, e: &Expr) -> Term {
         let mut kind = self.kind(e);
         if self.program.is_counting && is_counted(e, &kind) {
-            kind = TermKind::Builtin(Builtin::Counted(e.id.0), vec![term(kind, e.span)]);
+            kind = TermKind::Builtin(Builtin::WithCounter(e.id.0), vec![term(kind, e.span)]);
         }
         term(kind, e.span)
     }
@@ -274,7 +274,8 @@ impl<'p> Lowering<'p> {
         }
     }
 
-    /// Returns the value of a constant. A difference from TLC in it belongs to the constant's declaration.
+    /// Returns the value of a constant. A difference from TLC in it belongs to the constant's declaration, so an
+    /// empty `LET` separates the location of the value from that of the use.
     pub(super) fn constant(&mut self, index: usize) -> TermKind {
         let value = term(self.literal(self.program.constants[index].clone()), self.program.model.constants[index].span);
         TermKind::Let(Vec::new(), Box::new(value))
@@ -336,7 +337,7 @@ impl<'p> Lowering<'p> {
         });
         let extra: Vec<_> = self.extra_parameters(id).into_iter().map(|id| name(id, span)).collect();
         let call = |arguments: Vec<Term>| term(TermKind::Call(callee, [arguments, extra.clone()].concat()), span);
-        let differing = |difference, call| TermKind::Builtin(Builtin::Differs(difference), vec![call]);
+        let differing = |difference, call| TermKind::Builtin(Builtin::WithDifference(difference), vec![call]);
         let origin = self.program.watch.as_ref().map_or(OperatorOrigin::User, |watch| watch.origins[id.index()]);
         match origin {
             OperatorOrigin::User => return call(arguments).kind,

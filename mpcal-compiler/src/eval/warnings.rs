@@ -185,7 +185,10 @@ impl Program {
         if let (Some(_), Initial::Value(e) | Initial::Element(e)) = (&self.watch, selves) {
             let mut session = self.code().expressions.session();
             let [id, other] = [id, other].map(|value| session.import(value));
-            session.refusal(id, other).into_iter().for_each(|difference| self.record_difference(e.span, difference));
+            session
+                .comparison_difference(id, other)
+                .into_iter()
+                .for_each(|difference| self.record_difference(e.span, difference));
         }
     }
 }

@@ -263,7 +263,7 @@ impl Analysis {
                 | Builtin::StrongFairness,
                 _,
             ) => primed(Level::Temporal),
-            TermKind::Builtin(Builtin::Counted(_), _) => Summary { is_impure: true, level: Level::State, ..node },
+            TermKind::Builtin(Builtin::WithCounter(_), _) => Summary { is_impure: true, level: Level::State, ..node },
             TermKind::Builtin(Builtin::Native(id), _) => match library::native(*id).effect {
                 Effect::Cheap => node,
                 Effect::Pure => Summary { has_loop: true, ..node },
@@ -284,6 +284,16 @@ impl Analysis {
 
     pub(super) fn is_reused(&self, id: LocalId) -> bool {
         self.reused.contains(&id)
+    }
+
+    /// Returns `true` if `term` itself has the name `id` inside a prime or an `UNCHANGED`.
+    pub(super) fn is_primed(&mut self, spec: &Spec, term: &Term, id: LocalId) -> bool {
+        if self.term(spec, term).free.binary_search(&id).is_err() {
+            return false;
+        }
+        let mut is_found = matches!(term.kind, TermKind::Builtin(Builtin::Prime | Builtin::Unchanged, _));
+        term.each_child(|child| is_found = is_found || self.is_primed(spec, child, id));
+        is_found
     }
 
     /// Returns `true` if every evaluation of `term` evaluates the name `id`. `depth` is the number of calls that the

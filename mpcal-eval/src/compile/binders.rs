@@ -32,7 +32,7 @@ impl Bounds {
         });
         for ((_, code), set) in self.0.iter().zip(&mut *sets) {
             *set = code.run(m)?;
-            if *set == m.store.empty_set {
+            if *set == m.store.empty_set && !m.is_strict {
                 return Ok(false);
             }
         }
@@ -176,8 +176,7 @@ impl<'s> Compiler<'s> {
         let (closure, index) = self.closure(t, std::slice::from_ref(binder), body);
         Code::at(t.term.location, move |m| {
             let set = set.run(m).and_then(|set| m.as_set(set))?;
-            let is_lazy = |size: Size| size == Size::Infinite || size.is_large() && !summary.is_impure;
-            if !set.is_set() && is_lazy(m.size(set)) {
+            if !set.is_set() && (m.size(set) == Size::Infinite || m.defers_elements(set) && !summary.is_impure) {
                 let items = m.capture(set, index);
                 return Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant));
             }
@@ -210,7 +209,7 @@ impl<'s> Compiler<'s> {
         };
         Code::at(t.term.location, move |m| {
             let domain = domain.run(m).and_then(|domain| m.as_set(domain))?;
-            if !is_lazy && (domain.is_set() || !m.size(domain).is_large()) {
+            if !is_lazy && (domain.is_set() || !m.defers_elements(domain)) {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
                     Err(error) if summary.is_impure || m.is_strict || error.kind == ErrorKind::Assertion => {

@@ -23,7 +23,7 @@ pub(super) fn product(location: Location, shape: ValueId, sets: Vec<Code>) -> Co
     symbolic(location, Symbolic::Product, Some(shape), sets)
 }
 
-fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Vec<Code>) -> Code {
+pub(super) fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Vec<Code>) -> Code {
     Code::at(location, move |m| {
         let start = m.stack.len();
         m.stack.extend(first);
@@ -206,15 +206,16 @@ impl<'s> Compiler<'s> {
             Builtin::Assert => {
                 let [condition, message] = self.pair(t, operands);
                 Code::at(location, move |m| {
-                    if condition.truth(m)? {
+                    let (holds, message) = (condition.truth(m)?, message.run(m)?);
+                    if holds {
                         return Ok(ValueId::TRUE);
                     }
-                    let message = message.forced(m)?;
+                    let message = m.force(message)?;
                     Err(m.fail_as(ErrorKind::Assertion, format!("assertion failed: {}", m.store.text(message))))
                 })
             }
-            Builtin::Counted(counter) => self.counted(counter as usize, operand(0)),
-            Builtin::Differs(difference) => self.differing(t, difference, operand(0)),
+            Builtin::WithCounter(counter) => self.counted(counter as usize, operand(0)),
+            Builtin::WithDifference(difference) => self.differing(t, difference, operand(0)),
             Builtin::LibraryCall => self.library_call(t, operands),
             Builtin::Native(id) => self.native(t, library::native(id), operands),
         }

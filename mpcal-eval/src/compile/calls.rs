@@ -92,7 +92,7 @@ impl<'s> Compiler<'s> {
             match self.scopes.binding(index).clone() {
                 Binding::Local(_, Some(depth)) if depth < self.scopes.prime_depth => {
                     let message =
-                        "a recursive operator can prime a parameter only if its argument is a variable or a constant";
+                        "a recursive operator can prime a parameter only in its own body, unless the argument is a variable or a constant";
                     return Code::failing(t.term.location, message);
                 }
                 Binding::Local(local, _) => return Code::Local(local),
@@ -140,13 +140,17 @@ impl<'s> Compiler<'s> {
             has_scope = true;
         }
         let mut plan = Vec::new();
-        for argument in arguments.iter().map(|argument| t.with(argument)) {
+        for (argument, parameter) in arguments.iter().map(|argument| t.with(argument)).zip(&*callee.parameters) {
+            let is_primed = body.has_prime && self.analysis.is_primed(self.spec, callee.body.term, *parameter);
             let identity = match (&argument.term.kind, has_prime.then(|| self.variable_of(argument)).flatten()) {
                 (TermKind::Lambda(..), _) => self.operator_identity(argument),
                 (_, Some(variable)) => vec![variable],
-                _ if self.level(argument) >= by_name.max(Level::Action) && by_name < Level::Temporal => self
-                    .passed_binding(argument)
-                    .map_or_else(|| self.operator_identity(argument), |index| vec![index, 0]),
+                _ if self.level(argument) >= by_name.max(Level::Action) && by_name < Level::Temporal
+                    || is_primed && self.level(argument) == Level::State =>
+                {
+                    self.passed_binding(argument)
+                        .map_or_else(|| self.operator_identity(argument), |index| vec![index, 0])
+                }
                 _ => Vec::new(),
             };
             has_scope |= !identity.is_empty();

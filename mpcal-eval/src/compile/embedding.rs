@@ -32,7 +32,7 @@ impl<'s> Compiler<'s> {
         self.predicates.len() - 1
     }
 
-    /// Compiles [`Builtin::Counted`](crate::spec::Builtin::Counted).
+    /// Compiles [`Builtin::WithCounter`](crate::spec::Builtin::WithCounter).
     pub(super) fn counted(&mut self, counter: usize, operand: Scoped<'s>) -> Code {
         let code = self.value(operand);
         Code::new(move |m| {
@@ -42,7 +42,7 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    /// Compiles [`Builtin::Differs`](crate::spec::Builtin::Differs).
+    /// Compiles [`Builtin::WithDifference`](crate::spec::Builtin::Differs).
     pub(super) fn differing(&mut self, t: Scoped<'s>, difference: Difference, operand: Scoped<'s>) -> Code {
         let code = self.value(operand);
         Code::at(t.term.location, move |m| code.run(m).inspect(|_| m.notice(difference)))

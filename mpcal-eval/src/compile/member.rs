@@ -4,7 +4,7 @@ use super::scope::MAX_UNFOLDED_CELLS;
 use super::{Compiler, Scoped};
 use crate::machine::Code;
 use crate::spec::{Builtin, Dialect, TermKind};
-use crate::value::{Kind, ValueId};
+use crate::value::{Kind, Symbolic, ValueId};
 
 impl<'s> Compiler<'s> {
     /// Compiles `element \in set`, or `element \notin set` if `expected` is `false`.
@@ -37,7 +37,8 @@ impl<'s> Compiler<'s> {
     /// Compiles `subset \subseteq set`.
     pub(super) fn inclusion(&mut self, t: Scoped<'s>, subset: Scoped<'s>, set: Scoped<'s>) -> Code {
         let (subset, location) = (self.value(subset), t.term.location);
-        match self.member_or_value(set) {
+        let is_built = self.machine.is_strict && matches!(set.term.kind, TermKind::Builtin(Builtin::Interval, _));
+        match if is_built { Err(self.value(set)) } else { self.member_or_value(set) } {
             Ok((local, test)) => {
                 let code = Code::at(location, move |m| {
                     let subset = subset.run(m)?;
@@ -88,11 +89,28 @@ impl<'s> Compiler<'s> {
         test.map(|test| super::scope::emptying(cells, test)).ok_or_else(|| value.unwrap_or_else(|| self.value(set)))
     }
 
+    /// Compiles the operands of a chain `a \cup b \cup …`.
+    fn union_operands(&mut self, set: Scoped<'s>) -> Vec<Code> {
+        match &set.term.kind {
+            TermKind::Builtin(Builtin::Union, sets) => {
+                sets.iter().flat_map(|s| self.union_operands(set.with(s))).collect()
+            }
+            _ => vec![self.value(set)],
+        }
+    }
+
     fn member_of_form(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Option<Code> {
         let (location, value) = (set.term.location, Code::Local(element));
         Some(match &set.term.kind {
-            // The generated Rust evaluates every operand of a set.
-            kind if self.machine.is_strict && !matches!(kind, TermKind::Builtin(Builtin::Interval, _)) => return None,
+            // The generated Rust evaluates every operand of a set operator, but does not build a union.
+            TermKind::Builtin(Builtin::Union, _) if self.machine.is_strict => {
+                let union = super::builtins::symbolic(location, Symbolic::Union, None, self.union_operands(set));
+                Code::at(location, move |m| {
+                    let union = union.run(m)?;
+                    m.contains(union, m.locals[element as usize]).map(ValueId::boolean)
+                })
+            }
+            TermKind::Builtin(operator, _) if self.machine.is_strict && *operator != Builtin::Interval => return None,
             TermKind::Filter(binder, body) => {
                 let mut scope = set.scope;
                 let (is_member, pattern) =
@@ -110,7 +128,6 @@ impl<'s> Compiler<'s> {
                 let [low, high] = [0, 1].map(|at| self.value(set.with(&bounds[at])));
                 Code::at(location, move |m| {
                     let (range, value) = (low.integer(m)?..=high.integer(m)?, value.forced(m)?);
-
                     match m.store.as_integer(value) {
                         Some(number) => Ok(ValueId::boolean(range.contains(&number))),
                         None if range.is_empty() => Ok(ValueId::FALSE),

@@ -4,7 +4,7 @@ use super::action::{Action, Goal, Mode};
 use super::analysis::substitutions_of;
 use super::builtins::junction;
 use super::{Compiler, Scoped};
-use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT};
+use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
 use crate::spec::{Builtin, Location, TermKind};
 use crate::value::ValueId;
 
@@ -30,7 +30,13 @@ fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
         if let Some(variable) = variables.iter().find(|variable| !m.state.is_assigned(**variable)) {
             return Err(m.unassigned(*variable));
         }
-        Ok(ValueId::boolean(variables.iter().all(|variable| m.state.is_unchanged(*variable))))
+        let changed = variables.iter().find(|variable| !m.state.is_unchanged(**variable));
+        if let Some(variable) = changed.filter(|_| m.is_watching) {
+            // The two values may be of kinds that cannot be compared.
+            let (now, next) = (m.build_place(2 * variable + NOW)?, m.build_place(2 * variable + NEXT)?);
+            m.equal(now, next)?;
+        }
+        Ok(ValueId::boolean(changed.is_none()))
     })
 }
 

@@ -142,6 +142,9 @@ impl<'s> Compiler<'s> {
     fn expand(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Result<Vec<Scoped<'s>>, Error> {
         let mut scopes: Vec<Scope> = vec![t.scope];
         for binder in binders {
+            if self.level(t.with(&binder.set)) > Level::Constant && !self.summary(t.with(&binder.set)).is_impure {
+                return Err(error(t.with(&binder.set), "a temporal formula must quantify over a constant set"));
+            }
             let set = self.evaluate(t.with(&binder.set), |code, m| code.run(m).and_then(|set| m.explicit_set(set)))?;
             let (elements, mut longer) = (self.machine.store.items(set).to_vec(), Vec::new());
             for (scope, element) in

@@ -18,7 +18,7 @@ const MAX_BYTES: u64 = 128 << 20;
 pub struct Handle(ValueId);
 
 /// The part of a session that outlives it.
-pub(super) struct SessionState {
+pub(super) struct ThreadState {
     machine: Machine,
     exchange: Exchange,
     /// The value of each variable in the current state.
@@ -28,9 +28,9 @@ pub(super) struct SessionState {
 /// One thread's handle for evaluating [`Expressions`].
 pub struct Session<'e> {
     expressions: &'e Expressions,
-    home: &'e Cell<Option<Box<SessionState>>>,
+    home: &'e Cell<Option<Box<ThreadState>>>,
     /// The state, which is missing only while the session is dropped.
-    state: Option<Box<SessionState>>,
+    state: Option<Box<ThreadState>>,
 }
 
 impl Drop for Session<'_> {
@@ -42,12 +42,12 @@ impl Drop for Session<'_> {
 impl<'e> Session<'e> {
     pub(super) fn new(expressions: &'e Expressions) -> Self {
         let (home, prototype) = (expressions.sessions.get_or_default(), &expressions.prototype);
-        let is_small = |state: &SessionState| {
+        let is_small = |state: &ThreadState| {
             state.machine.store.bytes() + state.exchange.bytes() < prototype.store.bytes() + MAX_BYTES
         };
         let mut state = home.take().filter(|state| is_small(state)).unwrap_or_else(|| {
             let loaded = vec![ValueId::NONE; prototype.state.layout.variables.len()];
-            Box::new(SessionState { machine: prototype.clone(), exchange: Exchange::default(), loaded })
+            Box::new(ThreadState { machine: prototype.clone(), exchange: Exchange::default(), loaded })
         });
         state.machine.state.rewind();
         state.machine.state.reads = ReadSet::EMPTY;
@@ -55,19 +55,19 @@ impl<'e> Session<'e> {
     }
 
     #[inline(always)]
-    fn state(&mut self) -> &mut SessionState {
+    fn own(&mut self) -> &mut ThreadState {
         self.state.as_mut().expect("a live session has its state")
     }
 
     #[inline(always)]
     fn enter<T>(&mut self, work: impl FnOnce(&mut Machine) -> Eval<T>) -> Result<T, Error> {
-        self.state().machine.enter(work)
+        self.own().machine.enter(work)
     }
 
     /// Returns the handle of a dynamic value. A collection that the thread has seen before is not visited again.
     #[inline]
     pub fn import(&mut self, value: &Value) -> Handle {
-        let SessionState { machine, exchange, .. } = self.state();
+        let ThreadState { machine, exchange, .. } = self.own();
         Handle(exchange.import(&mut machine.store, value))
     }
 
@@ -77,10 +77,12 @@ impl<'e> Session<'e> {
     /// Fails if a part of the value is infinite or too large to build.
     #[inline]
     pub fn export(&mut self, value: Handle) -> Result<Value, Error> {
-        let SessionState { machine, exchange, .. } = self.state();
+        let ThreadState { machine, exchange, .. } = self.own();
         machine.enter(|m| {
             let value = m.force(value.0)?;
-            exchange.export(&mut m.store, value).map_err(|part| m.unstorable(part))
+            exchange
+                .export(&mut m.store, value)
+                .map_err(|part| m.mismatch("a value that is small enough to build", part))
         })
     }
 
@@ -88,7 +90,7 @@ impl<'e> Session<'e> {
     #[inline]
     pub fn bind(&mut self, parameter: LocalId, value: Result<Handle, Error>) {
         if let Some(Some(local)) = self.expressions.parameters.get(parameter.0 as usize) {
-            self.state().machine.bind_or_defer(*local, value.map(|value| value.0));
+            self.own().machine.bind_or_defer(*local, value.map(|value| value.0));
         }
     }
 
@@ -114,9 +116,14 @@ impl<'e> Session<'e> {
     /// Returns the elements of a set, in ascending order.
     ///
     /// # Errors
-    /// Fails if the value is not a set, or is too large to build.
+    /// Fails if the value is not a set, or cannot be enumerated.
     pub fn elements(&mut self, set: Handle) -> Result<Vec<Handle>, Error> {
-        self.enter(|m| m.explicit_set(set.0).map(|set| m.store.items(set).iter().copied().map(Handle).collect()))
+        let mut elements = Vec::new();
+        let mut add = |element| {
+            elements.push(Handle(element));
+            Ok(false)
+        };
+        self.enter(|m| m.any(set.0, |_, element| add(element))).map(|_| elements)
     }
 
     /// Returns the first element of a set and an upper bound on its size, without building it. The bound saturates.
@@ -126,7 +133,10 @@ impl<'e> Session<'e> {
     pub fn sample(&mut self, set: Handle) -> Result<(Option<Handle>, u64), Error> {
         self.enter(|m| {
             let (set, mut first) = (m.as_set(set.0)?, None);
-            m.any(set, |_, element| Ok(first.replace(Handle(element)).is_none()))?;
+            let was_strict = std::mem::replace(&mut m.is_strict, false);
+            let found = m.any(set, |_, element| Ok(first.replace(Handle(element)).is_none()));
+            m.is_strict = was_strict;
+            found?;
             Ok((first, if let Size::Exactly(count) | Size::AtMost(count) = m.size(set) { count } else { u64::MAX }))
         })
     }
@@ -140,14 +150,14 @@ impl<'e> Session<'e> {
     }
 
     /// Returns the reason why TLC may refuse to compare two imported values.
-    pub fn refusal(&mut self, one: Handle, other: Handle) -> Option<Difference> {
-        self.state().machine.store.refusal(one.0, other.0)
+    pub fn comparison_difference(&mut self, one: Handle, other: Handle) -> Option<Difference> {
+        self.own().machine.store.refusal(one.0, other.0)
     }
 
     /// Returns the function over the imported set `domain` with these imported values, in the order of their keys.
     #[inline]
     pub fn function(&mut self, domain: Handle, values: &[Handle]) -> Handle {
-        let m = &mut self.state().machine;
+        let m = &mut self.own().machine;
         let start = m.stack.len();
         m.stack.extend(values.iter().map(|value| value.0));
         Handle(m.finish_function(m.store.shape_of(domain.0), start))
@@ -158,7 +168,7 @@ impl<'e> Session<'e> {
     /// This must precede every call of [`load_next`](Self::load_next) in a session.
     #[inline]
     pub fn load(&mut self, variable: usize, value: Option<Handle>) {
-        let SessionState { machine, loaded, .. } = self.state();
+        let ThreadState { machine, loaded, .. } = self.own();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if std::mem::replace(&mut loaded[variable], value) != value {
             write(machine, variable, value);
@@ -169,7 +179,7 @@ impl<'e> Session<'e> {
     /// Sets a variable of the next state, like [`load`](Self::load).
     #[inline]
     pub fn load_next(&mut self, variable: usize, value: Option<Handle>) {
-        let SessionState { machine, loaded, .. } = self.state();
+        let ThreadState { machine, loaded, .. } = self.own();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if loaded[variable] != value {
             write(machine, variable, value);
@@ -192,7 +202,7 @@ impl<'e> Session<'e> {
     /// Calls `visit` for each part of `variables` on which this session's results may depend. Its arguments are the
     /// variable, the position of an entry if reads are tracked by entry, and `true` for the next state.
     pub fn reads(&mut self, variables: &[usize], visit: &mut dyn FnMut(usize, Option<usize>, bool)) {
-        let state = &self.state().machine.state;
+        let state = &self.own().machine.state;
         for (variable, node) in variables.iter().map(|at| (*at, &state.layout.nodes[*at])) {
             for (entry, slot) in node.slots.clone().enumerate() {
                 for side in [NOW, NEXT].into_iter().filter(|side| state.reads.contains(2 * slot as usize + side)) {
@@ -202,10 +212,10 @@ impl<'e> Session<'e> {
         }
     }
 
-    /// Returns the number of evaluations of each [counted](crate::spec::Builtin::Counted) term on this thread, by the
+    /// Returns the number of evaluations of each [counted](crate::spec::Builtin::WithCounter) term on this thread, by the
     /// index of its counter, and resets the counters.
     pub fn take_counts(&mut self) -> Vec<u64> {
-        std::mem::take(&mut self.state().machine.counts)
+        std::mem::take(&mut self.own().machine.counts)
     }
 }
 

@@ -6,6 +6,7 @@
 
 use super::collections::add;
 use super::{Module, Native, Passing};
+use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::ValueId;
 
@@ -36,7 +37,25 @@ fn fold(m: &mut Machine, base: ValueId, set: ValueId, step: impl Fn(&mut Machine
         result = step(m, item, result)?;
         Ok(false)
     })?;
+    if set.is_set() && m.depends_on_names(set) {
+        watch_reversed(m, [base, set, result], &step)?;
+    }
     Ok(result)
+}
+
+/// Notices a difference from TLC unless folding the explicit set `set` in descending order also gives `result`.
+fn watch_reversed(
+    m: &mut Machine,
+    [base, set, result]: [ValueId; 3],
+    step: &dyn Fn(&mut Machine, ValueId, ValueId) -> Eval,
+) -> Eval<()> {
+    let was_muted = std::mem::replace(&mut m.is_replaying, true);
+    let reversed = m.catch(|m| (0..m.store.len(set)).try_rfold(base, |sum, at| step(m, m.store.item(set, at), sum)));
+    m.is_replaying = was_muted;
+    if reversed? != Ok(result) {
+        m.notice(Difference::ChooseOrder);
+    }
+    Ok(())
 }
 
 fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
@@ -69,6 +88,9 @@ fn quantify(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 
 fn fold_function(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     let function = m.explicit_function(a[1])?;
+    if !m.store.is_sequence(function) && m.depends_on_names(m.store.shape(function)) {
+        return fold_function_on_set(m, &[a[0], function, m.store.shape(function)], o);
+    }
     (0..m.store.len(function)).try_fold(a[0], |result, at| o[0].call(m, &[m.store.item(function, at), result]))
 }
 

@@ -4,6 +4,7 @@ use super::bags::bag_of_entries;
 use super::collections::{elements, permutations, slice};
 use super::sequences::{concatenate, prefix, string_of_units, units, LONG_PREFIX};
 use super::{Module, Native};
+use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::{Kind, ValueId};
 
@@ -11,7 +12,13 @@ const OVERRIDES: Module = Module::overrides("SequencesExt");
 const DEFINITIONS: Module = Module::definitions("SequencesExt");
 
 pub(super) const TABLE: &[Native] = &[
-    OVERRIDES.cheap("SetToSeq", &[0], |m, a, _| m.explicit_set(a[0]).map(|set| slice(m, set, 0..m.store.len(set)))),
+    OVERRIDES.cheap("SetToSeq", &[0], |m, a, _| {
+        let set = m.explicit_set(a[0])?;
+        if m.depends_on_names(set) {
+            m.notice(Difference::ChooseOrder);
+        }
+        Ok(slice(m, set, 0..m.store.len(set)))
+    }),
     OVERRIDES.pure("SetToSeqs", &[0], |m, a, _| {
         m.explicit_set(a[0]).and_then(|set| permutations(m, set, Machine::finish_sequence))
     }),

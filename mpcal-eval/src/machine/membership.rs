@@ -115,6 +115,9 @@ impl Machine {
             },
             Symbolic::Universe => Ok(true),
             Symbolic::PowerSet => match self.resolve(element)? {
+                element if self.is_strict && element.is_set() => {
+                    self.any(element, |m, member| Ok(!m.contains(item(m, 0), member)?)).map(|is_outside| !is_outside)
+                }
                 element if element.is_set() || element.is_lazy() => self.is_subset(element, item(self, 0)),
                 element => self.reject(set, element),
             },

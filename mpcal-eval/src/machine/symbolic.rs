@@ -10,6 +10,10 @@ pub(crate) const MAX_ELEMENTS: u64 = 1 << 22;
 /// The size up to which enumerating a symbolic set builds and caches the explicit set. A larger set is streamed.
 const MAX_CACHED_ELEMENTS: u64 = 1 << 16;
 
+/// The largest number of elements that the generated Rust enumerates, and the largest set whose subsets it enumerates.
+const MAX_RUST_ELEMENTS: u64 = 1 << 24;
+const MAX_RUST_BASE: u64 = 20;
+
 /// The size of a set, as far as its form shows it. The numbers saturate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Size {
@@ -84,6 +88,12 @@ impl Machine {
             }
             Symbolic::Function | Symbolic::Unsplit => Size::Infinite,
         }
+    }
+
+    /// Returns `true` if a filter of `set`, or a function over it, should be evaluated only where it is used. The generated
+    /// Rust builds it in full.
+    pub(crate) fn defers_elements(&self, set: ValueId) -> bool {
+        !self.size(set).is_at_most(if self.is_strict { MAX_ELEMENTS } else { MAX_CACHED_ELEMENTS })
     }
 
     /// Fails if a collection of `count` items is too large to build.
@@ -238,6 +248,11 @@ impl Machine {
         }
         if size == Size::Exactly(0) {
             return Ok(false);
+        }
+        let limit = if form == Symbolic::PowerSet { 1 << MAX_RUST_BASE } else { MAX_RUST_ELEMENTS };
+        if self.is_strict && matches!(size, Size::Exactly(count) if count > limit) {
+            let text = self.excerpt(set);
+            return Err(self.fail(format!("{text} is too large to enumerate: it has more than {limit} elements")));
         }
         let items = self.store.items(set).to_vec();
         match form {

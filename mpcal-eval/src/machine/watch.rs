@@ -82,6 +82,12 @@ impl Machine {
         }
     }
 
+    /// Returns `true` if differences are detected, and TLC may enumerate the explicit set `set` in another order.
+    #[inline]
+    pub(crate) fn depends_on_names(&self, set: ValueId) -> bool {
+        self.is_watching && !self.store.items(set).is_sorted_by(|a, b| self.store.certain_order(*a, *b).is_some())
+    }
+
     /// Returns the first reason why TLC may be unable to build the forced value `value`.
     pub(crate) fn difference_in(&self, value: ValueId) -> Option<Difference> {
         let (store, mut found) = (&self.store, None);

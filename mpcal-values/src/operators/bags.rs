@@ -33,7 +33,7 @@ pub fn copies_in<T: Data>(x: &T, b: &Bag<T>) -> i64 {
 /// Evaluates `BagIn(x, b)`: `true` if the bag contains `x`.
 #[must_use]
 pub fn bag_in<T: Data>(x: &T, b: &Bag<T>) -> bool {
-    b.get(x).is_some()
+    copies_in(x, b) > 0
 }
 
 /// Evaluates `a (+) b`: the sum of two bags. Fails if a count overflows.
@@ -118,6 +118,7 @@ mod tests {
         assert_eq!(sub_bag(&a).map(|s| s.len()), Ok(6));
         assert_eq!(bag_of_all(&a, |_| Ok(7)), Ok(bag(&[(7, 3)])));
         assert_eq!(bag_union(&[a.clone(), b].into_iter().collect()), Ok(bag(&[(1, 3), (2, 1), (3, 4)])));
+        assert!(bag_in(&1, &a) && !bag_in(&1, &bag(&[(1, 0)])));
         assert!(is_a_bag(&a) && !is_a_bag(&bag(&[(1, 0)])));
     }
 

@@ -51,7 +51,7 @@ pub fn power(a: i64, b: i64) -> Eval<i64> {
     }
     match u32::try_from(b) {
         Ok(exponent) if b >= 0 => checked(a.checked_pow(exponent), a, "^", b),
-        _ if matches!(a, 0 | 1) && b > 0 => Ok(a),
+        _ if matches!(a, -1..=1) && b > 0 => Ok(if b % 2 == 0 { a.abs() } else { a }),
         _ => fail(format!("{a} ^ {b}: the exponent is out of range")),
     }
 }

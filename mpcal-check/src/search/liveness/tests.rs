@@ -106,7 +106,7 @@ fn verdicts_agree_with_an_enumeration_of_lassos() {
         let (system, formula) = (random_system(rng), random_formula(rng, 1 + seed as u32 % 4));
         let graph = Graph::of(&system).unwrap();
         let mut checker = LivenessChecker::new(&system, &[property(formula.clone())]).unwrap();
-        let Some(found) = checker.search(&graph, &mut system.clone(), &|| false, &mut 0).unwrap() else {
+        let Some(found) = checker.search(&graph, &mut system.clone(), &|| false, &|_| {}, &mut 0).unwrap() else {
             let is_refuted = |first| has_short_refutation(&system, &formula, &mut Vec::new(), first);
             assert!(!(0..system.initial_count).any(is_refuted), "seed {seed}: a violation is missed");
             continue;
