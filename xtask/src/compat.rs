@@ -26,15 +26,15 @@ const GENERALIZED: [(&str, &str); 1] = [(
     "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &impl Invariants + ?Sized) -> &mut Self",
 )];
 
-/// Runs the `compat` step of CI: checks the public API, and compiles the frozen examples.
+/// Runs the `compat` step of CI: checks the public API, and compiles the frozen examples of the baseline.
 pub(crate) fn check() -> Result<()> {
     check_api()?;
-    run(frozen_workspace(BASELINE)?.args(["check", "--workspace", "--all-targets"]))?;
-    run(frozen_workspace(FIRST)?.args(["check", "--workspace"]))
+    run(frozen_workspace(BASELINE)?.args(["check", "--workspace", "--all-targets"]))
 }
 
-/// Runs the examples of the oldest release against the current crates.
+/// Compiles and runs the examples of the oldest release against the current crates.
 pub(crate) fn run_examples() -> Result<()> {
+    run(frozen_workspace(FIRST)?.args(["check", "--workspace"]))?;
     for example in ["dqueue", "locksvc", "proxy"] {
         // Each example checks its own result, and fails if that is wrong.
         run(frozen_workspace(FIRST)?.args(["run", "--package", example]).stdout(Stdio::null()))?;

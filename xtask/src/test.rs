@@ -13,8 +13,10 @@ use crate::tools;
 /// The arguments of cargo for every run of the suite. `--no-fail-fast` makes a single log show every failure.
 pub(crate) const ARGUMENTS: &str = "test --workspace --locked --no-fail-fast";
 
-/// The arguments of cargo that build every target, in the way that the tests need them.
-const BUILD_ALL: &str = "build --workspace --all-targets --locked --profile test --keep-going --message-format=json";
+/// The arguments of cargo that compile the source of every target, in the way that the tests need it. A binary without
+/// integration tests is compiled only as its unit tests.
+const BUILD_ALL: &str =
+    "build --workspace --lib --tests --benches --examples --locked --profile test --keep-going --message-format=json";
 
 /// The ignored test that compares the parser with SANY. The standard modules in the jar are enough input for it.
 const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
