@@ -87,6 +87,7 @@ impl Nightly {
             let has_finished = run_until(deadline, tests("").envs(FULL_SIZE))? && run_until(deadline, &tests(SLOW))?;
             ensure!(has_finished, "the suite did not finish in {} minutes: raise `--minutes`", self.minutes);
             compat::run_examples()?;
+            ci::check(&[ci::Step::Light])?;
             ci::workspace_docs()?;
         }
         for round in 0.. {

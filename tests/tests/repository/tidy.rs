@@ -271,13 +271,13 @@ fn raftkv_is_built_for_production_without_tokios_test_features() {
 
 /// The `dev` profile optimizes every workspace member that it does not list.
 #[test]
-fn only_five_crates_are_optimized_for_tests() {
+fn only_four_crates_are_optimized_for_tests() {
     let read = |file| fs::read_to_string(root().join(file)).unwrap().parse::<toml::Table>().unwrap();
     let (manifest, lock) = (read("Cargo.toml"), read("Cargo.lock"));
     let members = lock["package"].as_array().unwrap().iter().filter(|package| package.get("source").is_none());
     let names = members.filter_map(|package| package["name"].as_str());
     let optimized: Vec<_> = names.filter(|name| manifest["profile"]["dev"]["package"].get(name).is_none()).collect();
-    let expected = ["mpcal-check", "mpcal-compiler", "mpcal-eval", "mpcal-sim", "mpcal-values"];
+    let expected = ["mpcal-check", "mpcal-eval", "mpcal-sim", "mpcal-values"];
     assert_eq!(optimized, expected, "add the new crate to [profile.dev.package] in Cargo.toml");
 }
 
