@@ -14,18 +14,16 @@ const LARGE: usize = 32;
 /// The number of large collections that are remembered as templates.
 const TEMPLATE_COUNT: usize = 16;
 
-/// The estimated size in bytes of the imported values beyond which their addresses are forgotten.
-const MAX_IMPORTED_BYTES: usize = 16 << 20;
-
 /// The conversion caches for one [`Store`]. They use the links of its nodes, so the store must not also be shared.
 #[derive(Default)]
 pub(crate) struct Exchange {
     /// The dynamic value of each converted collection. The link of its node is an index into this list.
     values: Vec<Value>,
-    value_bytes: usize,
-    /// The id of each known collection, by its address. An entry keeps its collection alive, and so the address valid.
-    addresses: HashMap<Address, (ValueId, Value)>,
-    address_bytes: usize,
+    /// The imported collections that equal one in `values`, but have another address.
+    copies: Vec<Value>,
+    /// The id of each collection in `values` and `copies`, by its address. Those lists keep the addresses valid.
+    addresses: HashMap<Address, ValueId>,
+    bytes: usize,
     /// The ids of the strings and of the model values.
     ids: [HashMap<Str, ValueId>; 2],
     texts: HashMap<ValueId, Str>,
@@ -33,10 +31,6 @@ pub(crate) struct Exchange {
     functions: HashMap<ValueId, ValueId>,
     /// The latest large collections, oldest first.
     templates: Vec<ValueId>,
-}
-
-fn estimated_bytes(len: usize) -> usize {
-    (3 + len) * size_of::<Value>()
 }
 
 /// Returns the lengths of the longest common prefix and of the longest common suffix that does not overlap it.
@@ -48,7 +42,7 @@ fn common_ends(one: &[ValueId], other: &[ValueId]) -> [usize; 2] {
 impl Exchange {
     /// Returns an estimate of the memory that the converted values take.
     pub(crate) fn bytes(&self) -> u64 {
-        self.value_bytes as u64
+        self.bytes as u64
     }
 
     /// Returns the id of a dynamic value. The store must have the order of the generated Rust.
@@ -73,7 +67,7 @@ impl Exchange {
     }
 
     fn import_collection(&mut self, store: &mut Store, value: &Value) -> ValueId {
-        if let Some((id, _)) = value.address().and_then(|address| self.addresses.get(&address)) {
+        if let Some(id) = value.address().and_then(|address| self.addresses.get(&address)) {
             return *id;
         }
         let mut import = |items: &mut dyn Iterator<Item = &Value>, store: &mut Store| -> Vec<_> {
@@ -101,19 +95,14 @@ impl Exchange {
     }
 
     fn remember(&mut self, store: &mut Store, id: ValueId, value: &Value) {
-        let bytes = estimated_bytes(store.len(id));
-        if self.address_bytes > MAX_IMPORTED_BYTES {
-            self.addresses.clear();
-            self.address_bytes = 0;
-        }
-        self.addresses.extend(value.address().map(|address| (address, (id, value.clone()))));
-        self.address_bytes += bytes;
+        self.addresses.extend(value.address().map(|address| (address, id)));
+        // The versions of a large collection share most of their storage.
+        self.bytes += (4 + store.len(id).min(LARGE) + store.len(id) / 16) * size_of::<Value>();
         if store.heap.link(id) != ValueId::NONE {
-            return;
+            return self.copies.push(value.clone());
         }
         store.heap.set_link(id, ValueId(self.values.len() as u32));
         self.values.push(value.clone());
-        self.value_bytes += bytes;
         if id.is_function() && !store.is_sequence(id) {
             self.functions.insert(store.shape(id), id);
         }
