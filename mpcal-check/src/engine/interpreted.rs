@@ -1,8 +1,8 @@
 //! The transition system of an interpreted model, with the invariants and properties that its TLC configuration names.
 //!
 //! The compiler's interpreter runs the critical sections and evaluates the predicates, both with `mpcal-eval`. The
-//! results are memoized. The key for a critical section is the process's local state plus the values of the variables that the
-//! section accesses. The key for a predicate is the values of the variables that it reads.
+//! results are memoized. The key for a critical section is the process's local state plus the values of the variables
+//! that the section accesses. The key for a predicate is the values of the variables that it reads.
 //!
 //! Generated code can compute the successors instead, but the predicates are always interpreted. There are two reasons
 //! not to compile them. Adding them to the generated code could change its inferred types, so the checked code would
