@@ -42,7 +42,7 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    /// Compiles [`Builtin::WithDifference`](crate::spec::Builtin::Differs).
+    /// Compiles [`Builtin::WithDifference`](crate::spec::Builtin::WithDifference).
     pub(super) fn differing(&mut self, t: Scoped<'s>, difference: Difference, operand: Scoped<'s>) -> Code {
         let code = self.value(operand);
         Code::at(t.term.location, move |m| code.run(m).inspect(|_| m.notice(difference)))
