@@ -1,0 +1,1 @@
+//! Rust types that the models in `models` refer to.

@@ -1,0 +1,1 @@
+//! Tests of the path from a model to a running cluster.
