@@ -267,7 +267,7 @@ impl<'a> Resolver<'a, '_> {
             self.reject_captures(&mut body, a.name.span);
             self.scope.clear();
             let (name, span) = (a.name.text, a.name.span);
-            self.model.archetypes.push(Archetype { name, span, parameters, locals, body });
+            self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: false });
         }
         let archetypes: HashMap<Symbol, usize> =
             block.archetypes.iter().enumerate().map(|(n, a)| (a.name.text, n)).collect();
@@ -307,7 +307,13 @@ impl<'a> Resolver<'a, '_> {
     }
 
     fn new_variable(&mut self, name: &Name, kind: VariableKind) -> VariableId {
-        self.model.variables.push(Variable { name: name.text, span: name.span, kind, initial: Initial::None });
+        self.model.variables.push(Variable {
+            name: name.text,
+            span: name.span,
+            kind,
+            initial: Initial::None,
+            is_durable: false,
+        });
         VariableId(self.model.variables.len() as u32 - 1)
     }
 
@@ -347,7 +353,8 @@ impl<'a> Resolver<'a, '_> {
         let write = self.stmts(&m.write);
         self.in_mapping = None;
         self.scope.clear();
-        MappingMacro { name: m.name.text, seam: m.seam, span: m.name.span, read, write }
+        let declaration = MappingMacroId(self.model.mapping_macros.len() as u32);
+        MappingMacro { name: m.name.text, seam: m.seam, standard: None, declaration, span: m.name.span, read, write }
     }
 
     fn instance(&mut self, p: &ast::Process, i: &ast::Instance, known: &HashMap<Symbol, usize>) -> Option<Process> {
@@ -512,7 +519,7 @@ impl<'a> Resolver<'a, '_> {
         let (parameters, arguments): (Vec<_>, Vec<_>) =
             used.into_iter().map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default()))).unzip();
         let (name, span) = (p.name.text, p.name.span);
-        self.model.archetypes.push(Archetype { name, span, parameters, locals, body });
+        self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: false });
         Process {
             name,
             span: p.span,

@@ -4,9 +4,11 @@
 //! becomes `f[<<a, b>>]`, and `@` becomes a bound name. Statements still have labels, loops and jumps.
 
 pub(crate) mod dependencies;
+mod mapping;
 mod properties;
 mod visit;
 
+pub use mapping::{MappingMacro, Standard};
 pub use properties::{
     Clause, ClauseBinding, FairAction, FairnessConjunct, Formula, Observation, ObservedName, PropertySet,
     ResolvedProperty, Role, Specification,
@@ -18,7 +20,7 @@ use crate::base::operators::Operator;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::types::Tag;
-use crate::syntax::ast::{Fairness, Quantifier, SeamEnd};
+use crate::syntax::ast::{Fairness, Quantifier};
 
 macro_rules! id {
     ($(#[$doc:meta])* $name:ident) => {
@@ -86,7 +88,7 @@ pub struct Model {
     pub variables: Vec<Variable>,
     /// The names bound by `with`, quantifiers, `LET` and operator parameters.
     pub bounds: Vec<Bound>,
-    /// The `mapping macro` declarations.
+    /// The declared and imported mapping macros, followed by their [expansions](MappingMacro::declaration).
     pub mapping_macros: Vec<MappingMacro>,
     /// The declared archetypes, followed by one implicit archetype for each plain process.
     pub archetypes: Vec<Archetype>,
@@ -209,6 +211,8 @@ pub struct Variable {
     pub kind: VariableKind,
     /// The initializer of the variable.
     pub initial: Initial,
+    /// `true` if the declaration is annotated with `@durable`.
+    pub is_durable: bool,
 }
 
 /// The initial value in a variable declaration, such as `= 0` or `\in S`. A process declaration gives its identifier in
@@ -235,22 +239,6 @@ pub struct Bound {
     pub arity: usize,
 }
 
-/// A `mapping macro` declaration, which models how a resource behaves when it is read and written.
-#[derive(Clone, Debug)]
-pub struct MappingMacro {
-    /// The name of the mapping macro.
-    pub name: Symbol,
-    /// The interface end that this macro models, if the macro was generated from a `seam` declaration (an interface
-    /// between two models). It is `None` for an ordinary macro.
-    pub seam: Option<SeamEnd>,
-    /// The source location of the declaration.
-    pub span: Span,
-    /// The statements of the `read` block.
-    pub read: Vec<Stmt>,
-    /// The statements of the `write` block.
-    pub write: Vec<Stmt>,
-}
-
 /// An `archetype` declaration: a process template whose parameters an instance binds.
 #[derive(Clone, Debug)]
 pub struct Archetype {
@@ -264,6 +252,8 @@ pub struct Archetype {
     pub locals: Vec<VariableId>,
     /// The statements of the archetype's body.
     pub body: Vec<Stmt>,
+    /// `true` if the declaration is annotated with `@durable`, so that its label and all its locals survive a crash.
+    pub is_durable: bool,
 }
 
 /// A `procedure` declaration.

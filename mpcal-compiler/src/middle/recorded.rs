@@ -146,7 +146,13 @@ struct TraceInstrumenter<'m> {
 impl TraceInstrumenter<'_> {
     fn variable(&mut self, name: &str, initial: &str) -> VariableId {
         let initial = Initial::Value(self.call(initial, Vec::new()));
-        self.model.variables.push(Variable { name: name.into(), span: self.span, kind: VariableKind::Global, initial });
+        self.model.variables.push(Variable {
+            name: name.into(),
+            span: self.span,
+            kind: VariableKind::Global,
+            initial,
+            is_durable: false,
+        });
         let id = VariableId(self.model.variables.len() as u32 - 1);
         self.model.globals.push(id);
         id

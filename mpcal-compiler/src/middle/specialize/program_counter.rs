@@ -114,7 +114,7 @@ fn add(model: &mut Model, normal: &mut Normal, multiprocess: bool) {
     let span = initial.span;
     let name: Symbol = Symbol::from("pc");
     let variable = |model: &mut Model, kind, initial| {
-        model.variables.push(Variable { name, span, kind, initial });
+        model.variables.push(Variable { name, span, kind, initial, is_durable: false });
         VariableId(model.variables.len() as u32 - 1)
     };
     let pc = variable(model, VariableKind::Global, Initial::Value(initial));

@@ -55,6 +55,7 @@ impl Lowerer<'_, '_> {
             span,
             kind: VariableKind::Local,
             initial: Initial::None,
+            is_durable: false,
         });
         let value = VariableId(copy.cx.lowered.model.variables.len() as u32 - 1);
         copy.cx.lowered.read_temporaries.insert(value);

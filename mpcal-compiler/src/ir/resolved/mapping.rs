@@ -1,0 +1,83 @@
+//! Mapping macros after name resolution, and the names of those in the standard library.
+
+use super::{MappingMacroId, Stmt};
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::syntax::ast::SeamEnd;
+
+/// A mapping macro, which models how a resource behaves when it is read and written.
+#[derive(Clone, Debug)]
+pub struct MappingMacro {
+    /// The name of the mapping macro.
+    pub name: Symbol,
+    /// The interface end that this macro models, if the macro was generated from a `seam` declaration (an interface
+    /// between two models). It is `None` for an ordinary macro.
+    pub seam: Option<SeamEnd>,
+    /// The macro of the standard library that the model imports, or `None` if the model declares the macro itself.
+    pub standard: Option<Standard>,
+    /// The id of the macro's declaration.
+    ///
+    /// A clause such as `via M(ref budget)` refers to an *expansion* of `M`: a further macro of the same name, in which
+    /// the arguments replace the parameters. All expansions share the marker trait of their declaration. For a
+    /// declaration, this field is the macro's own id.
+    pub declaration: MappingMacroId,
+    /// The source location of the declaration or import.
+    pub span: Span,
+    /// The statements of the `read` block.
+    pub read: Vec<Stmt>,
+    /// The statements of the `write` block.
+    pub write: Vec<Stmt>,
+}
+
+macro_rules! standard {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        /// A mapping macro of the standard library, which a model names after `import`.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        #[non_exhaustive]
+        pub enum Standard {
+            $($(#[$doc])* $name,)*
+        }
+
+        impl Standard {
+            /// All standard mapping macros.
+            pub const ALL: &'static [Self] = &[$(Self::$name),*];
+
+            /// Returns the name of the macro, which is also that of its marker trait in `mpcal_runtime::standard`.
+            #[must_use]
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$name => stringify!($name),)*
+                }
+            }
+        }
+    };
+}
+
+standard! {
+    /// A network that delivers every message, in the order of each sender.
+    ReliableLink,
+    /// A network that may lose messages.
+    LossyLink,
+    /// A network that may reorder messages.
+    ReorderingLink,
+    /// A network whose messages survive crashes.
+    DurableLink,
+    /// A write to many mailboxes of a link.
+    Broadcast,
+    /// A timer that may fire at any time.
+    Timer,
+    /// A timer that fires early only within a budget.
+    Timeout,
+    /// A failure detector.
+    FailureDetector,
+    /// A lease.
+    Lease,
+    /// The requests of clients.
+    Requests,
+    /// The replies to clients.
+    Replies,
+    /// An asynchronous call of the user's code.
+    Call,
+    /// A crash of the process.
+    Crash,
+}
