@@ -56,6 +56,8 @@ macro_rules! standard {
 standard! {
     /// A network that delivers every message, in the order of each sender.
     ReliableLink,
+    /// A reliable network whose writes wait while a mailbox is full.
+    BoundedLink,
     /// A network that may lose messages.
     LossyLink,
     /// A network that may reorder messages.
@@ -64,14 +66,18 @@ standard! {
     DurableLink,
     /// A write to many mailboxes of a link.
     Broadcast,
+    /// A write to many mailboxes of a link that may lose messages.
+    LossyBroadcast,
     /// A timer that may fire at any time.
     Timer,
     /// A timer that fires early only within a budget.
     Timeout,
     /// A failure detector.
     FailureDetector,
-    /// A lease.
+    /// The holder's timer of a lease.
     Lease,
+    /// The grantor's timer of a lease.
+    LeaseGrant,
     /// The requests of clients.
     Requests,
     /// The replies to clients.
