@@ -6,6 +6,7 @@ pub use crate::__builder as builder;
 pub use crate::compat::{model_hash, ModelHash};
 pub use crate::exec::initial::initial;
 pub use crate::resource::{Hears, Says, Shared};
+pub use crate::standard;
 pub use crate::{
     Abort, Archetype, Bound, Durability as Class, Fairness, Identity, MappingMacro, Node, PlainVariable, Resource,
     Section, Spawn, StepResult as Step,

@@ -6,6 +6,7 @@
 //! * [`DurableCell`]: the trait through which the state of a custom resource survives a crash.
 //! * [`Node`]: a group of archetypes that run on tokio until they finish or are stopped.
 //! * [`resource`]: built-in resources, such as mailboxes, timers and durable variables.
+//! * [`standard`]: the marker traits and resources of the standard mapping macros.
 //! * [`wal`]: the write-ahead log that makes resources durable.
 //!
 //! Each step of an archetype is a synchronous function of its state and its resources, and runs as a transaction under
@@ -33,6 +34,7 @@ mod exec;
 pub mod host;
 pub mod measure;
 pub mod resource;
+pub mod standard;
 mod step_log;
 mod txn;
 pub mod wal;

@@ -393,6 +393,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         self.inner.address
     }
 
+    /// Returns the delivery guarantee of these mailboxes.
+    #[must_use]
+    pub fn delivery(&self) -> Delivery {
+        self.inner.delivery
+    }
+
     /// Returns a read-only resource that reports the number of messages in each local inbox.
     #[must_use]
     pub fn lengths(&self) -> MailboxLengths<K, M> {

@@ -1,0 +1,249 @@
+//! The resources for the mapping macros `Requests` and `Replies`, and the handle through which an application calls
+//! them.
+//!
+//! Each request travels with a correlation key. A process remembers the key of the request that it read last, and its
+//! replies travel with that key. A field `requestId` takes precedence.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use crate::base::error::{Error, StepResult};
+use crate::host;
+use crate::resource::{input, output, AnswerError, Client, Input, InputSender, Output, Shared};
+use crate::txn::mapping::{Durability, MappingMacro};
+use crate::txn::section::Section;
+use crate::value::{Data, Schema, Str, Value};
+
+/// The record field that pairs a reply with its request.
+const ID_FIELD: &str = "requestId";
+
+/// The correlation key of a reply that answers no request.
+const NO_KEY: Value = Value::Bool(false);
+
+/// A handle that sends requests to archetypes and waits for their replies. Clones share the same queues.
+///
+/// Bind [`requests`](Self::requests) and [`replies`](Self::replies) to one or more processes. Each request is read by
+/// one of them. The handle pairs a reply with its request in one of two ways:
+///
+/// * A reply with a field `requestId` answers the request with the same `requestId`. A model that works on several
+///   requests at once must copy that field. If a request's `requestId` is 0, the handle replaces it with a new number.
+/// * Any other reply answers the request that the replying process read last.
+///
+/// A reply is delivered once its step is durable. It is dropped if no call waits for it.
+///
+/// # Examples
+/// ```
+/// use std::time::Duration;
+///
+/// use mpcal_runtime::conformance::commit;
+/// use mpcal_runtime::standard::ClientHandle;
+/// use mpcal_runtime::MappingMacro;
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() {
+/// let client = ClientHandle::<i64, i64>::new(16);
+/// let (mut requests, mut replies) = (client.requests(), client.replies());
+///
+/// // This loop stands in for an archetype that doubles one number.
+/// let server = async {
+///     loop {
+///         let step = commit(|section| {
+///             let number = requests.read(section, &())?;
+///             replies.write(section, &(), 2 * number)
+///         });
+///         if step.await.is_ok() {
+///             break;
+///         }
+///         tokio::task::yield_now().await;
+///     }
+/// };
+/// let (reply, ()) = tokio::join!(client.call(21, Duration::from_secs(60)), server);
+/// assert_eq!(reply, Ok(42));
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct ClientHandle<Request: Data, Reply: Data>(Arc<HandleState<Request, Reply>>);
+
+struct HandleState<Request: Data, Reply: Data> {
+    client: Client<Value, (Value, Request), (Value, Reply)>,
+    sender: InputSender<(Value, Request)>,
+    requests: Input<(Value, Request)>,
+    replies: Output<(Value, Reply)>,
+    /// `true` if the type of the requests allows the field `requestId`.
+    may_have_id: bool,
+    next_key: AtomicI64,
+    /// For each process, the key of the request that it read last.
+    last_keys: Mutex<BTreeMap<Value, Shared<Value>>>,
+}
+
+/// The part of a handle that its resources use, without the type of the other direction.
+trait LastKeys: Send + Sync {
+    fn of(&self, process: &Value) -> Shared<Value>;
+}
+
+impl<Request: Data, Reply: Data> LastKeys for HandleState<Request, Reply> {
+    fn of(&self, process: &Value) -> Shared<Value> {
+        self.last_keys.lock().entry(process.clone()).or_insert_with(|| Shared::new(NO_KEY)).clone()
+    }
+}
+
+/// A resource's access to the key of the request that its process read last. It also keeps the handle's task running,
+/// which empties the queue of replies.
+struct LastKey {
+    handle: Arc<dyn LastKeys>,
+    cached: Option<(Value, Shared<Value>)>,
+}
+
+impl LastKey {
+    fn of(&mut self, section: &Section) -> &Shared<Value> {
+        let process = section.process();
+        self.cached.take_if(|(known, _)| known != process);
+        &self.cached.get_or_insert_with(|| (process.clone(), self.handle.of(process))).1
+    }
+}
+
+impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
+    /// Creates a handle whose queues each hold at most `capacity` values.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    #[must_use]
+    pub fn new(capacity: usize) -> Self {
+        let ((sender, requests), (replies, receiver)) = (input(capacity), output(capacity));
+        let reply_may_have_id = may_have_id::<Reply>();
+        let client = Client::new(sender.clone(), receiver, move |(key, reply): &(Value, Reply)| {
+            let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
+            id.flatten().unwrap_or_else(|| key.clone())
+        });
+        // A random start keeps keys apart from those of other nodes and earlier runs. JSON numbers hold 53 bits.
+        let first_key = host::unique().map_or(0, |random| (random >> 12) as i64) + 1;
+        Self(Arc::new(HandleState {
+            client,
+            sender,
+            requests,
+            replies,
+            may_have_id: may_have_id::<Request>(),
+            next_key: AtomicI64::new(first_key),
+            last_keys: Mutex::default(),
+        }))
+    }
+
+    /// Returns a resource for a parameter that is mapped via `Requests`.
+    #[must_use]
+    pub fn requests(&self) -> RequestQueue<Request> {
+        RequestQueue { queue: self.0.requests.clone(), last_key: self.last_key() }
+    }
+
+    /// Returns a resource for a parameter that is mapped via `Replies`.
+    #[must_use]
+    pub fn replies(&self) -> ReplyQueue<Reply> {
+        ReplyQueue { queue: self.0.replies.clone(), last_key: self.last_key() }
+    }
+
+    /// Submits `request`, and waits at most `limit` for its reply.
+    ///
+    /// # Errors
+    /// Returns [`AnswerError::TimedOut`] if no reply arrives in time, in which case the request may still be executed.
+    /// Returns [`AnswerError::KeyInUse`] if an unanswered request has the same `requestId`.
+    ///
+    /// # Cancel safety
+    /// Dropping the future has the same effect as a time-out.
+    pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, AnswerError> {
+        let (key, request) = self.with_key(request);
+        self.0.client.call(key.clone(), (key, request), limit).await.map(|(_, reply)| reply)
+    }
+
+    /// Submits `request` without waiting for a reply. Waits while the queue is full.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe. If the future is dropped, the request was not submitted.
+    pub async fn send(&self, request: Request) {
+        self.0.sender.send(self.with_key(request)).await;
+    }
+
+    fn last_key(&self) -> LastKey {
+        LastKey { handle: self.0.clone(), cached: None }
+    }
+
+    /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
+    fn with_key(&self, request: Request) -> (Value, Request) {
+        let key = Value::Int(self.0.next_key.fetch_add(1, Ordering::Relaxed));
+        let Some(Value::Function(mut fields)) = self.0.may_have_id.then(|| request.to_value()) else {
+            return (key, request);
+        };
+        match fields.get_mut(&Value::Str(Str::literal(ID_FIELD))) {
+            None => (key, request),
+            Some(id) if *id != Value::Int(0) => (id.clone(), request),
+            Some(id) => {
+                *id = key.clone();
+                let numbered = Request::from_value(&Value::Function(fields));
+                numbered.map_or((Value::Int(0), request), |numbered| (key, numbered))
+            }
+        }
+    }
+}
+
+/// Returns `false` if no value of `T` is a record with the field `requestId`, so that none has to be converted.
+fn may_have_id<T: Data>() -> bool {
+    fn allows(schema: &Schema) -> bool {
+        if let Schema::Record(fields, _) = schema {
+            fields.iter().any(|(name, _)| name == ID_FIELD)
+        } else if let Schema::OneOf(variants) = schema {
+            variants.iter().any(allows)
+        } else {
+            matches!(schema, Schema::Value)
+        }
+    }
+    T::schema().is_none_or(|schema| allows(&schema))
+}
+
+/// The resource from which an archetype reads the requests of a [`ClientHandle`]. A read waits for a request.
+pub struct RequestQueue<T: Data> {
+    queue: Input<(Value, T)>,
+    last_key: LastKey,
+}
+
+impl<T: Data> MappingMacro for RequestQueue<T> {
+    type Index = ();
+    type Read = T;
+    type Write = T;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<T> {
+        let (key, request) = self.queue.read(section, &())?;
+        *self.last_key.of(section).get_mut(section) = key;
+        Ok(request)
+    }
+
+    fn write(&mut self, _: &mut Section, (): &(), _: T) -> StepResult<()> {
+        Err(Error::Resource("cannot write to `Requests`: write to `Replies` instead".to_owned()).into())
+    }
+}
+
+/// The resource to which an archetype writes the replies for a [`ClientHandle`]. A write waits while the queue is full.
+pub struct ReplyQueue<T: Data> {
+    queue: Output<(Value, T)>,
+    last_key: LastKey,
+}
+
+impl<T: Data> MappingMacro for ReplyQueue<T> {
+    type Index = ();
+    type Read = T;
+    type Write = T;
+
+    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<T> {
+        Err(Error::Resource("cannot read from `Replies`: read from `Requests` instead".to_owned()).into())
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {
+        let key = self.last_key.of(section).get(section).clone();
+        self.queue.write(section, &(), (key, reply))
+    }
+
+    fn class(&self) -> Durability {
+        Durability::External
+    }
+}

@@ -1,0 +1,104 @@
+//! The resources for the mapping macros `Lease` and `LeaseGrant`: the two timers of a lease.
+//!
+//! The model sends the requests and the grants. The timers send nothing, and guarantee only that a holder's timer that
+//! starts before a grantor's timer also ends before it. The holder's timer is shorter, to allow for clock drift.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::timer::restart;
+use crate::base::error::StepResult;
+use crate::host;
+use crate::resource::{Shared, Timer};
+use crate::txn::mapping::MappingMacro;
+use crate::txn::section::Section;
+
+/// Settings for a lease, which must be the same on all nodes.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct LeaseConfig {
+    /// The time for which a grantor keeps its promise. Default: 2 s.
+    pub duration: Duration,
+    /// The percentage by which one node's clock may run faster than another's. Default: 10.
+    ///
+    /// A clock that stops, as in a suspended virtual machine, exceeds every limit.
+    pub drift_percent: u32,
+}
+
+impl Default for LeaseConfig {
+    fn default() -> Self {
+        Self { duration: Duration::from_secs(2), drift_percent: 10 }
+    }
+}
+
+/// The holder's timer of a lease. A read returns `TRUE` while the timer runs.
+///
+/// The timer is initially stopped. Writing `TRUE` restarts it, and writing `FALSE` stops it.
+pub struct HolderTimer {
+    duration: Duration,
+    origin: Instant,
+    /// The end of the lease in microseconds since `origin`. A read compares it with the clock, because `alarm` may fire
+    /// late.
+    end: Shared<i64>,
+    /// The timer that wakes a critical section which waits for the end of the lease.
+    alarm: Timer,
+}
+
+impl HolderTimer {
+    /// Creates a stopped timer.
+    #[must_use]
+    pub fn new(config: &LeaseConfig) -> Self {
+        let duration = config.duration / config.drift_percent.saturating_add(100) * 100;
+        Self { duration, origin: host::now(), end: Shared::new(0), alarm: Timer::new(duration) }
+    }
+
+    /// Returns the moment that is `delay` from now, in microseconds since `origin`.
+    fn after(&self, delay: Duration) -> i64 {
+        i64::try_from((host::now() - self.origin).saturating_add(delay).as_micros()).unwrap_or(i64::MAX)
+    }
+}
+
+impl MappingMacro for HolderTimer {
+    type Index = ();
+    type Read = bool;
+    type Write = bool;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
+        Ok(!self.alarm.read(section, &())? && self.after(Duration::ZERO) < *self.end.get(section))
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {
+        // The lease counts from now and not from the commit, during which the request may already leave the node.
+        *self.end.get_mut(section) = if start { self.after(self.duration) } else { 0 };
+        self.alarm.write(section, &(), start)
+    }
+}
+
+/// The grantor's timer of a lease. A read returns `TRUE` once the timer has expired, and writing `TRUE` restarts it.
+pub struct GrantorTimer(Timer);
+
+impl GrantorTimer {
+    /// Creates a running timer, because the process may have granted a lease just before it crashed.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    #[must_use]
+    pub fn new(config: &LeaseConfig) -> Self {
+        Self(Timer::started(config.duration))
+    }
+}
+
+impl MappingMacro for GrantorTimer {
+    type Index = ();
+    type Read = bool;
+    type Write = bool;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
+        self.0.read(section, &())
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {
+        restart(&mut self.0, section, start)
+    }
+}
