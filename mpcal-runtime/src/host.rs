@@ -52,7 +52,8 @@ pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::{disk, read_to_string};
 pub use self::disk::{Access, Disk, DiskFile};
 use self::inspection::Inspection;
-pub use self::network::{Accept, Duplex, Listener, Stream};
+pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
+pub(crate) use self::network::{HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 use self::os::Os;
 
 /// A boxed future that can be sent to another thread.
@@ -131,6 +132,16 @@ pub trait Host: Send + Sync + 'static {
     /// # Errors
     /// Fails if the connection is refused or the address is unreachable.
     fn connect(&self, to: SocketAddr) -> Boxed<io::Result<Stream>>;
+
+    /// Returns the socket addresses of the host called `name`, each with `port`, in the order in which to try them.
+    ///
+    /// The default implementation asks the operating system.
+    ///
+    /// # Errors
+    /// Fails if the name does not exist or the name service does not answer.
+    fn resolve(&self, name: &str, port: u16) -> Boxed<io::Result<Vec<SocketAddr>>> {
+        os::resolve(name, port)
+    }
 
     /// Binds a datagram socket to the address `at`.
     ///

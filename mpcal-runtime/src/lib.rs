@@ -32,6 +32,8 @@ pub mod compat;
 pub mod conformance;
 mod exec;
 pub mod host;
+#[cfg(feature = "logging")]
+pub mod logging;
 pub mod measure;
 pub mod resource;
 pub mod standard;

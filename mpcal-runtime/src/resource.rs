@@ -9,7 +9,7 @@
 //! | Variables on disk | [`Durable`], [`DurableLog`], [`Files`] |
 //! | Variables on several nodes | [`Replicated`] (Paxos), [`Replica`] (CRDTs) |
 //! | Channels within a process | [`input()`], [`output()`], [`link()`], [`seam()`], [`Client`] |
-//! | Network | [`Mailboxes`], [`FailureDetector`] |
+//! | Network | [`Mailboxes`], [`FailureDetector`], and their address book, [`Peers`] |
 //! | Time | [`Timer`], [`Ticker`] |
 //! | Adapters | [`Batched`], [`Each`], [`Family`], [`Nested`] |
 //! | Stubs | [`Dummy`], [`Placeholder`] |
@@ -41,7 +41,8 @@ pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
 #[cfg(feature = "tls")]
 pub use net::mailbox::Tls;
-pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, Message};
+pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
+pub use net::peers::Peers;
 pub use net::secret::Secret;
 #[cfg(feature = "signatures")]
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};

@@ -1,8 +1,15 @@
 //! Listeners and byte streams between nodes: TCP, or a custom host's replacement for it.
 
+mod address;
+mod channels;
+mod members;
+mod pending;
+mod warnings;
+
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -10,6 +17,13 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 
+pub(crate) use self::address::RESOLVE_INTERVAL;
+pub use self::address::{Address, AddressError};
+use self::channels::ChannelListener;
+pub use self::channels::Channels;
+pub(crate) use self::members::Members;
+pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
+pub(crate) use self::warnings::Warnings;
 use super::{with, Boxed};
 
 /// A bidirectional asynchronous byte stream.
@@ -37,6 +51,7 @@ pub struct Listener(ListenerKind);
 
 enum ListenerKind {
     Tcp(TcpListener),
+    Channel(ChannelListener),
     Other(Box<dyn Accept>),
 }
 
@@ -67,6 +82,7 @@ impl Listener {
                 let (stream, from) = listener.accept().await?;
                 Ok((configure_tcp(stream)?, from))
             }
+            ListenerKind::Channel(listener) => listener.accept().await,
             ListenerKind::Other(listener) => listener.accept().await,
         }
     }
@@ -78,7 +94,15 @@ impl Listener {
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             ListenerKind::Tcp(listener) => listener.local_addr(),
+            ListenerKind::Channel(listener) => listener.local_addr(),
             ListenerKind::Other(listener) => Ok(listener.address()),
+        }
+    }
+
+    /// Reserves slots for `members` in the demultiplexer, if this is the listener of a channel.
+    pub(crate) fn reserve_for(&self, members: &Arc<Members>) {
+        if let ListenerKind::Channel(listener) = &self.0 {
+            listener.reserve_for(members);
         }
     }
 }

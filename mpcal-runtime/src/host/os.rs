@@ -2,6 +2,7 @@
 
 mod blocking;
 mod files;
+mod resolver;
 
 use std::io;
 use std::net::SocketAddr;
@@ -16,6 +17,7 @@ use tokio::time::Instant;
 
 use self::blocking::Permit;
 use self::files::FileSystem;
+pub(super) use self::resolver::resolve;
 use super::network::configure_tcp;
 use super::{Boxed, DatagramSocket, Disk, Host, Listener, Stream};
 

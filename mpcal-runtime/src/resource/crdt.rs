@@ -35,6 +35,7 @@ pub use self::lattice::{
     AddWinsSet, Crdt, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet, PnCounter, ReplicaId,
 };
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
+use super::net::peers::Peers;
 use crate::base::encoding::{decode, decode_prefix};
 use crate::base::error::{panic_text, Error, StepResult};
 use crate::host::{self, Listener};
@@ -150,9 +151,25 @@ impl<C: Crdt> Replica<C> {
         addresses: &BTreeMap<K, SocketAddr>,
         config: &CrdtConfig,
     ) -> io::Result<Self> {
+        Self::open_with_peers(me, listener, &addresses.into(), config)
+    }
+
+    /// Opens a replica like [`open`](Self::open), with peers that may have names and may be added and removed later.
+    ///
+    /// # Errors
+    /// Fails if the listener's address cannot be read.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    pub fn open_with_peers<K: Data>(
+        me: K,
+        listener: Option<impl Into<Listener>>,
+        peers: &Peers<K>,
+        config: &CrdtConfig,
+    ) -> io::Result<Self> {
         let id = crate::host::unique()?;
         let cell = Arc::new(ReplicaCell::new(id, None, C::default(), config));
-        Self::start(cell, me, listener, addresses, config)
+        Self::start(cell, me, listener, peers, config)
     }
 
     /// Opens a durable replica like [`open`](Self::open), with its state stored in `wal` under `name`.
@@ -166,6 +183,25 @@ impl<C: Crdt> Replica<C> {
         me: K,
         listener: Option<impl Into<Listener>>,
         addresses: &BTreeMap<K, SocketAddr>,
+        config: &CrdtConfig,
+        wal: &Wal,
+        name: &str,
+    ) -> io::Result<Self> {
+        Self::durable_with_peers(me, listener, &addresses.into(), config, wal, name)
+    }
+
+    /// Opens a durable replica like [`durable`](Self::durable), with an address book as in
+    /// [`open_with_peers`](Self::open_with_peers).
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`durable`](Self::durable).
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    pub fn durable_with_peers<K: Data>(
+        me: K,
+        listener: Option<impl Into<Listener>>,
+        peers: &Peers<K>,
         config: &CrdtConfig,
         wal: &Wal,
         name: &str,
@@ -192,20 +228,19 @@ impl<C: Crdt> Replica<C> {
         if !is_new {
             return Err(name_in_use(name));
         }
-        Self::start(cell, me, listener, addresses, config)
+        Self::start(cell, me, listener, peers, config)
     }
 
     fn start<K: Data>(
         cell: Arc<ReplicaCell<C>>,
         me: K,
         listener: Option<impl Into<Listener>>,
-        addresses: &BTreeMap<K, SocketAddr>,
+        peers: &Peers<K>,
         config: &CrdtConfig,
     ) -> io::Result<Self> {
         let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
-        let links = Mailboxes::open(listener, [me.clone()], addresses, &mailbox)?;
-        let others = addresses.keys().filter(|k| **k != me).cloned().collect();
-        let gossip = gossip::run(Arc::downgrade(&cell), links, me, others, config.retry, cell.notify.clone());
+        let links = Mailboxes::builder(&mailbox).optional_listener(listener).local([me.clone()]).peers(peers).open()?;
+        let gossip = gossip::run(Arc::downgrade(&cell), links, me, peers.clone(), config.retry, cell.notify.clone());
         let weak = Arc::downgrade(&cell);
         *cell.task.lock() = Some(host::spawn(async move {
             let ended = AssertUnwindSafe(gossip).catch_unwind().await;

@@ -2,6 +2,7 @@
 
 pub(crate) mod failure_detector;
 pub(crate) mod mailbox;
+pub(crate) mod peers;
 pub(crate) mod secret;
 #[cfg(feature = "signatures")]
 pub(crate) mod signed;

@@ -61,6 +61,7 @@ use self::log::{intent_name, IntentId, ReplicatedLog, ACCEPTOR_LAYOUT};
 use self::protocol::AcceptorState;
 use self::values::Values;
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
+use super::net::peers::Peers;
 use crate::base::encoding::{decode, encode};
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Listener};
@@ -124,8 +125,26 @@ impl<K: Data> ReplicatedSet<K> {
         addresses: &BTreeMap<K, SocketAddr>,
         config: &ReplicatedConfig,
     ) -> io::Result<Self> {
-        let cell = SetCell::new(&me, addresses, config, AcceptorState::new(host::unique()?), |_| None)?;
-        Self::start(Arc::new(cell), me, listener, addresses, config)
+        Self::open_with_peers(me, listener, &addresses.into(), config)
+    }
+
+    /// Opens a volatile member like [`open`](Self::open), with addresses that may be names and may change later.
+    ///
+    /// The members are the entries that `peers` has now. Later changes to `peers` only affect where they are reached.
+    ///
+    /// # Errors
+    /// Fails if the listener's address cannot be read.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    pub fn open_with_peers(
+        me: K,
+        listener: impl Into<Listener>,
+        peers: &Peers<K>,
+        config: &ReplicatedConfig,
+    ) -> io::Result<Self> {
+        let cell = SetCell::new(&me, peers, config, AcceptorState::new(host::unique()?), |_| None)?;
+        Self::start(Arc::new(cell), me, listener, peers, config)
     }
 
     /// Opens a durable member like [`open`](Self::open), with its Paxos state stored in `wal` under `name`.
@@ -151,6 +170,28 @@ impl<K: Data> ReplicatedSet<K> {
         wal: &Wal,
         name: &str,
     ) -> io::Result<Self> {
+        Self::durable_with_peers(me, listener, &addresses.into(), config, wal, name).await
+    }
+
+    /// Opens a durable member like [`durable`](Self::durable), with an address book as in
+    /// [`open_with_peers`](Self::open_with_peers).
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`durable`](Self::durable).
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe. If the future is dropped, the set is not opened.
+    pub async fn durable_with_peers(
+        me: K,
+        listener: impl Into<Listener>,
+        peers: &Peers<K>,
+        config: &ReplicatedConfig,
+        wal: &Wal,
+        name: &str,
+    ) -> io::Result<Self> {
         let other = || {
             let message = format!("log entry `{name}` does not hold replicated variables: use another name");
             io::Error::new(io::ErrorKind::InvalidData, message)
@@ -166,13 +207,12 @@ impl<K: Data> ReplicatedSet<K> {
                 }
                 None => AcceptorState::new(host::unique()?),
             };
-            SetCell::new(&me, addresses, config, acceptor, |core| Some(ReplicatedLog::new(wal, name, core)))
-                .map(Arc::new)
+            SetCell::new(&me, peers, config, acceptor, |core| Some(ReplicatedLog::new(wal, name, core))).map(Arc::new)
         })?;
         if !is_new {
             return Err(name_in_use(name));
         }
-        let set = Self::start(cell, me, listener, addresses, config)?;
+        let set = Self::start(cell, me, listener, peers, config)?;
         let is_committed = match wal.pending_intention(&intent_name(name)) {
             Some(id) => set.outcome(decode(&id).ok_or_else(other)?).await,
             None => false,
@@ -189,11 +229,12 @@ impl<K: Data> ReplicatedSet<K> {
         cell: Arc<SetCell<K>>,
         me: K,
         listener: impl Into<Listener>,
-        addresses: &BTreeMap<K, SocketAddr>,
+        peers: &Peers<K>,
         config: &ReplicatedConfig,
     ) -> io::Result<Self> {
         let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
-        let links = Mailboxes::<K, Message<K>>::open(Some(listener), [me.clone()], addresses, &mailbox)?;
+        let links =
+            Mailboxes::<K, Message<K>>::builder(&mailbox).listener(listener).local([me.clone()]).peers(peers).open()?;
         let timers = DriverTimers::new(config.retry, config.heartbeat);
         let task = host::spawn(driver::run(Arc::downgrade(&cell), cell.work.clone(), links, me, timers));
         *cell.task.lock() = Some(task);
@@ -292,7 +333,24 @@ impl<K: Data, T: Data> Replicated<K, T> {
         initial: T,
         config: &ReplicatedConfig,
     ) -> io::Result<Self> {
-        Ok(ReplicatedSet::open(me, listener, addresses, config)?.variable("", initial))
+        Self::open_with_peers(me, listener, &addresses.into(), initial, config)
+    }
+
+    /// Opens a volatile variable in a set of its own; see [`ReplicatedSet::open_with_peers`].
+    ///
+    /// # Errors
+    /// Fails if the listener's address cannot be read.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    pub fn open_with_peers(
+        me: K,
+        listener: impl Into<Listener>,
+        peers: &Peers<K>,
+        initial: T,
+        config: &ReplicatedConfig,
+    ) -> io::Result<Self> {
+        Ok(ReplicatedSet::open_with_peers(me, listener, peers, config)?.variable("", initial))
     }
 
     /// Returns this node's copy of the value, which may be stale. This method is for code that runs outside critical

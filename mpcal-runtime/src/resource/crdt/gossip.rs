@@ -3,7 +3,7 @@
 //! Nothing is sent while all peers are up to date. Updates for an unresponsive peer are retransmitted with exponential
 //! backoff, without delaying other peers. A peer that has restarted receives the whole state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -12,8 +12,9 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::{Crdt, ReplicaCell};
-use crate::host;
+use crate::host::{self, Address};
 use crate::resource::net::mailbox::Mailboxes;
+use crate::resource::net::peers::Peers;
 use crate::value::Data;
 use crate::wal::FlushBarrier;
 
@@ -67,14 +68,15 @@ pub(super) async fn run<K: Data, C: Crdt>(
     cell: Weak<ReplicaCell<C>>,
     links: Mailboxes<K, Message<K, C>>,
     me: K,
-    peers: BTreeSet<K>,
+    peers: Peers<K>,
     retry: Duration,
     notify: Arc<Notify>,
 ) {
     let Ok(incarnation) = crate::host::unique() else { return };
-    let peers = peers.into_iter().map(|k| (k, GossipPeer::default())).collect();
     let barrier = FlushBarrier::default();
-    let mut gossip = Gossip { cell, links, me, incarnation, peers, retry, barrier };
+    let mut gossip = Gossip { cell, links, me, incarnation, peers: BTreeMap::new(), retry, barrier };
+    let mut book = peers.to_map();
+    gossip.follow(&BTreeMap::new(), &book);
     loop {
         if !gossip.send_updates() {
             return;
@@ -95,6 +97,10 @@ pub(super) async fn run<K: Data, C: Crdt>(
         };
         tokio::select! {
             biased;
+            changed = peers.changed(&book) => {
+                gossip.follow(&book, &changed);
+                book = changed;
+            }
             () = notify.notified() => {}
             message = gossip.links.take(&gossip.me) => gossip.on_message(message),
             () = retry_timer => {}
@@ -104,6 +110,14 @@ pub(super) async fn run<K: Data, C: Crdt>(
 }
 
 impl<K: Data, C: Crdt> Gossip<K, C> {
+    /// Applies a change of the address book. A peer that is new or has another address is sent the whole state.
+    fn follow(&mut self, before: &BTreeMap<K, Address>, after: &BTreeMap<K, Address>) {
+        self.peers.retain(|index, _| before.get(index) == after.get(index));
+        for index in after.keys().filter(|index| **index != self.me) {
+            self.peers.entry(index.clone()).or_default();
+        }
+    }
+
     /// Queues updates for the peers that have not acknowledged this replica's current state. Returns `false` if the
     /// replica has been dropped.
     ///

@@ -20,22 +20,32 @@
 mod swim;
 
 use std::collections::BTreeMap;
+use std::future::Future;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 
 #[cfg(feature = "swim")]
 pub use self::swim::SwimConfig;
+use super::peers::Peers;
 use crate::base::error::{Error, StepResult};
-use crate::host::{self, sleep, timeout, Listener, Stream};
+use crate::host::{self, sleep, timeout, Address, Listener, Stream, Warnings};
 use crate::resource::local::shared::Shared;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::value::Data;
+
+/// The time that a connection attempt gets for resolving a name, in addition to the detector's timeout.
+const RESOLVE_TIME: Duration = Duration::from_secs(3);
+
+/// The shortest delay between attempts to connect to a name, which limits the load on the name service.
+const RESOLVE_RETRY: Duration = Duration::from_millis(250);
 
 /// Settings for heartbeat-based failure detection.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +88,7 @@ impl Drop for Monitor {
 
 async fn serve(listener: Listener, config: FailureDetectorConfig) {
     let slots = Arc::new(Semaphore::new(config.max_connections));
-    let mut connections = JoinSet::new();
+    let (mut connections, warnings) = (JoinSet::new(), Warnings::default());
     loop {
         let Ok(slot) = slots.clone().acquire_owned().await else { return };
         match listener.accept().await {
@@ -89,11 +99,7 @@ async fn serve(listener: Listener, config: FailureDetectorConfig) {
                 }));
             }
             Err(error) => {
-                tracing::warn!(
-                %error,
-                address = ?listener.local_addr().ok(),
-                "heartbeat monitor cannot accept a connection and will retry: check the open file limit"
-                );
+                warnings.cannot_accept(&listener, &error);
                 sleep(config.interval).await;
             }
         }
@@ -139,17 +145,40 @@ async fn send_heartbeats(mut stream: Stream, config: FailureDetectorConfig) {
 /// ```
 pub struct FailureDetector<K: Data> {
     suspected: Arc<Suspicions<K>>,
+    /// The detector's background task, which is aborted when the last clone is dropped.
+    _task: Arc<Mutex<JoinSet<()>>>,
 }
 
+/// A flag for each process that is or was in the address book. The flag is `true` while the process is suspected.
 struct Suspicions<K: Data> {
-    by_index: BTreeMap<K, Shared<bool>>,
-    /// The detector's background tasks, which are aborted when this field is dropped.
-    _tasks: parking_lot::Mutex<JoinSet<()>>,
+    peers: Peers<K>,
+    by_index: Mutex<BTreeMap<K, Shared<bool>>>,
+}
+
+impl<K: Data> Suspicions<K> {
+    /// Returns the flag of a process, which starts as `false`.
+    fn flag(&self, index: &K) -> Shared<bool> {
+        self.by_index.lock().entry(index.clone()).or_insert_with(|| Shared::new(false)).clone()
+    }
+
+    /// Returns the flag of a process, or `None` if the process has never been in the address book.
+    fn get(&self, index: &K) -> Option<Shared<bool>> {
+        let known = self.by_index.lock().get(index).cloned();
+        known.or_else(|| self.peers.get(index).map(|_| self.flag(index)))
+    }
+
+    /// Suspects every process that has left the address book.
+    fn suspect_removed(&self) {
+        let flags = self.by_index.lock().clone();
+        for (_, flag) in flags.iter().filter(|(index, _)| self.peers.get(index).is_none()) {
+            flag.update(|is_suspected| (!is_suspected).then_some(true));
+        }
+    }
 }
 
 impl<K: Data> Clone for FailureDetector<K> {
     fn clone(&self) -> Self {
-        Self { suspected: self.suspected.clone() }
+        Self { suspected: self.suspected.clone(), _task: self._task.clone() }
     }
 }
 
@@ -160,52 +189,102 @@ impl<K: Data> FailureDetector<K> {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn watch(monitors: &BTreeMap<K, SocketAddr>, config: FailureDetectorConfig) -> Self {
-        let mut tasks = JoinSet::new();
-        let by_index = monitors
-            .iter()
-            .map(|(index, address)| {
-                let suspected = Shared::new(false);
-                tasks.spawn(host::task(watch_monitor(*address, suspected.clone(), config)));
-                (index.clone(), suspected)
-            })
-            .collect();
-        Self::new(by_index, tasks)
+        Self::watch_peers(&monitors.into(), config)
     }
 
-    fn new(by_index: BTreeMap<K, Shared<bool>>, tasks: JoinSet<()>) -> Self {
-        Self { suspected: Arc::new(Suspicions { by_index, _tasks: parking_lot::Mutex::new(tasks) }) }
+    /// Creates a detector like [`watch`](Self::watch), for monitors that may have names and may be added and removed
+    /// later. A process is suspected while its name does not resolve, and after it has been removed.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    #[must_use]
+    pub fn watch_peers(monitors: &Peers<K>, config: FailureDetectorConfig) -> Self {
+        Self::start(monitors, |suspected| watch_all(suspected, config))
+    }
+
+    fn start<F: Future<Output = ()> + Send + 'static>(
+        peers: &Peers<K>,
+        run: impl FnOnce(Arc<Suspicions<K>>) -> F,
+    ) -> Self {
+        let by_index = Mutex::new(peers.to_map().into_keys().map(|index| (index, Shared::new(false))).collect());
+        let suspected = Arc::new(Suspicions { peers: peers.clone(), by_index });
+        let mut task = JoinSet::new();
+        task.spawn(host::task(run(suspected.clone())));
+        Self { suspected, _task: Arc::new(Mutex::new(task)) }
     }
 
     /// Returns `true` if the process at `index` is currently suspected, and `false` if it is not suspected or not
     /// watched.
     #[must_use]
     pub fn is_suspected(&self, index: &K) -> bool {
-        self.suspected.by_index.get(index).is_some_and(Shared::load)
+        self.suspected.get(index).is_some_and(|flag| flag.load())
+    }
+}
+
+/// Runs one task for each monitor in the address book, and replaces the task when the monitor's address changes.
+async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetectorConfig) {
+    let mut watchers: BTreeMap<K, (Address, JoinSet<()>)> = BTreeMap::new();
+    let mut book = suspected.peers.to_map();
+    loop {
+        for (index, (address, mut task)) in std::mem::take(&mut watchers) {
+            if book.get(&index) == Some(&address) {
+                watchers.insert(index, (address, task));
+            } else {
+                // Wait for the task to end, so that it cannot withdraw the suspicion of a removed process.
+                task.shutdown().await;
+            }
+        }
+        suspected.suspect_removed();
+        for (index, address) in &book {
+            watchers.entry(index.clone()).or_insert_with(|| {
+                let mut task = JoinSet::new();
+                task.spawn(host::task(watch_monitor(address.clone(), suspected.flag(index), config)));
+                (address.clone(), task)
+            });
+        }
+        book = suspected.peers.changed(&book).await;
     }
 }
 
 /// Keeps `suspected` up to date from the heartbeats of the monitor at `address`, reconnecting forever.
-async fn watch_monitor(address: SocketAddr, suspected: Shared<bool>, config: FailureDetectorConfig) {
+async fn watch_monitor(address: Address, suspected: Shared<bool>, config: FailureDetectorConfig) {
     let set = |value: bool| {
         if suspected.load() != value {
             tracing::debug!(%address, suspected = value, "failure detector changed its suspicion of a process");
             suspected.store(value);
         }
     };
-    let mut silent_since = host::now();
-    loop {
-        if let Ok(Ok(mut stream)) = timeout(config.timeout, Stream::connect(address)).await {
-            let mut buffer = [0; 64];
-            while let Ok(Ok(1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
-                silent_since = host::now();
-                set(false);
-            }
-            set(true);
-        } else if host::now() - silent_since >= config.timeout {
+    let (connect_limit, retry) = match address.socket_addr() {
+        Some(_) => (config.timeout, config.interval),
+        None => (config.timeout.saturating_add(RESOLVE_TIME), config.interval.max(RESOLVE_RETRY)),
+    };
+    // The time at which the process is suspected if no connection has delivered a heartbeat.
+    let deadline = host::after(config.timeout);
+    let has_answered = AtomicBool::new(false);
+    let first_heartbeat = async {
+        host::sleep_until(deadline).await;
+        if !has_answered.load(Ordering::Relaxed) {
             set(true);
         }
-        sleep(config.interval).await;
-    }
+    };
+    let heartbeats = async {
+        let mut first_address = 0usize;
+        loop {
+            if let Ok(Ok((mut stream, _))) = timeout(connect_limit, address.connect_from(first_address)).await {
+                let mut buffer = [0; 64];
+                while let Ok(Ok(1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
+                    has_answered.store(true, Ordering::Relaxed);
+                    set(false);
+                }
+                if has_answered.load(Ordering::Relaxed) {
+                    set(true);
+                }
+            }
+            first_address = first_address.wrapping_add(1);
+            sleep(retry).await;
+        }
+    };
+    futures_util::future::join(first_heartbeat, heartbeats).await;
 }
 
 impl<K: Data> MappingMacro for FailureDetector<K> {
@@ -214,7 +293,7 @@ impl<K: Data> MappingMacro for FailureDetector<K> {
     type Write = bool;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<bool> {
-        match self.suspected.by_index.get(index) {
+        match self.suspected.get(index) {
             Some(suspected) => Ok(*suspected.get(section)),
             None => {
                 let process = index.to_value();

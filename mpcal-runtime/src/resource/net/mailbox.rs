@@ -47,6 +47,10 @@
 //! lists for the connecting node. A peer that is silent for three heartbeat intervals is considered dead. Mailboxes in
 //! the same process are reached without a socket.
 //!
+//! A peer's name is resolved for every connection, and again whenever the peer leaves data unanswered for a second. If
+//! the name has moved, the node reconnects without waiting for missed heartbeats. [`Peers`] describes what happens to
+//! queued messages when the address book changes.
+//!
 //! Bad input from the network never stops the process. If a frame is malformed or oversized, or a peer is silent or
 //! unauthorized, the node logs the problem and closes only that connection. Frames, queues, connections, sessions and
 //! the duration of a handshake are all bounded.
@@ -54,20 +58,23 @@
 //! With a [`secret`](MailboxConfig::secret), both sides authenticate before exchanging any other data. The secret
 //! neither encrypts nor authenticates the messages themselves; use TLS (feature `tls`) for that.
 
+mod builder;
 mod connection;
 mod endpoint;
 mod handshake;
 mod incarnations;
+mod link;
 mod notify;
 mod outbox;
-mod pending;
 pub(in crate::resource) mod persistence;
+mod routes;
 mod session;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
 mod wire;
 
+pub use self::builder::MailboxesBuilder;
 #[cfg(feature = "tls")]
 pub use self::tls::Tls;
 
@@ -75,29 +82,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::task::JoinSet;
 
-use self::endpoint::Endpoint;
-use self::incarnations::Incarnations;
-use self::notify::MailboxNotify;
-use self::outbox::{Outbox, Peer};
-use self::persistence::MailboxWal;
+use self::routes::{Routes, Tasks};
+use super::peers::Peers;
 use super::secret::Secret;
 use crate::base::error::{Abort, Error, StepResult};
 use crate::base::identity::Identity;
-use crate::host::{self, Listener};
-use crate::measure;
+use crate::host::Listener;
 use crate::resource::local::queue::Queue;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
-use crate::value::{Data, EvalError};
+use crate::value::Data;
 use crate::wal::{FlushBarrier, Wal};
 
 /// The delivery guarantee of a set of [`Mailboxes`].
@@ -239,14 +239,35 @@ impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
 
 struct MailboxesInner<K: Data, M: Message> {
     inboxes: BTreeMap<K, Arc<Queue<M>>>,
-    outboxes: BTreeMap<K, Arc<Outbox<M>>>,
+    routes: Arc<Routes<K, M>>,
     address: Option<SocketAddr>,
     delivery: Delivery,
     /// The listener and connection tasks, which are aborted when this field is dropped.
-    _tasks: Mutex<JoinSet<()>>,
+    _tasks: Arc<Tasks>,
 }
 
 impl<K: Data, M: Message> Mailboxes<K, M> {
+    /// Returns a builder for mailboxes whose peers may have host names, and may be added and removed later.
+    ///
+    /// # Examples
+    /// ```
+    /// use mpcal_runtime::host::Address;
+    /// use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Peers};
+    ///
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let listener = "127.0.0.1:0".parse::<Address>()?.listen().await?;
+    /// let peers = Peers::new();
+    /// let builder = Mailboxes::<i64, i64>::builder(&MailboxConfig::default());
+    /// let network = builder.listener(listener).local([1]).peers(&peers).open()?;
+    /// peers.insert(2, "localhost:7002".parse()?);
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn builder(config: &MailboxConfig) -> MailboxesBuilder<K, M> {
+        MailboxesBuilder::new(config)
+    }
+
     /// Opens an inbox for each index in `local`, and an outbox for every other index in `addresses`.
     ///
     /// Peers connect to this node through `listener`.
@@ -263,11 +284,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         addresses: &BTreeMap<K, SocketAddr>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
-        if config.delivery == Delivery::Durable {
-            let message = "durable mailboxes need a log: open them with `Mailboxes::durable`";
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
-        }
-        Self::start(listener.map(Into::into), local, addresses, config.clone(), None)
+        Self::builder(config).optional_listener(listener).local(local).peers(&addresses.into()).open()
     }
 
     /// Opens durable mailboxes, which record sent and consumed messages in `wal` under names that begin with `name`.
@@ -288,94 +305,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         wal: &Wal,
         name: &str,
     ) -> io::Result<Self> {
-        let config = MailboxConfig { delivery: Delivery::Durable, ..config.clone() };
-        let log = MailboxWal { wal: wal.clone(), name: name.to_owned() };
-        Self::start(listener.map(Into::into), local, addresses, config, Some(&log))
-    }
-
-    fn start(
-        listener: Option<Listener>,
-        local: impl IntoIterator<Item = K>,
-        addresses: &BTreeMap<K, SocketAddr>,
-        config: MailboxConfig,
-        log: Option<&MailboxWal>,
-    ) -> io::Result<Self> {
-        let delivery = config.delivery;
-        let local: BTreeSet<K> = local.into_iter().collect();
-        let mut by_address: BTreeMap<SocketAddr, Vec<&K>> = BTreeMap::new();
-        for (index, address) in addresses.iter().filter(|(index, _)| !local.contains(index)) {
-            by_address.entry(*address).or_default().push(index);
-        }
-        let mut outboxes = BTreeMap::new();
-        let mut peers = Vec::new();
-        for (address, indices) in by_address {
-            let notify = Arc::new(MailboxNotify::new(indices.len()));
-            let mut peer = Peer { address, outboxes: Vec::new(), notify, send_lock: Arc::default() };
-            for (position, index) in (0u32..).zip(indices) {
-                let outbox = Self::outbox(index, &config, &peer.notify, position, log)?;
-                peer.outboxes.push((wire::encode(index), outbox.clone()));
-                outboxes.insert(index.clone(), outbox);
-            }
-            peers.push(Arc::new(peer));
-        }
-        let inbox = |index: K| Self::inbox_of(&index, &config, log).map(|inbox| (index, inbox));
-        let inboxes: BTreeMap<K, Arc<Queue<M>>> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
-        // This writes to the log, so it comes after everything that can refuse stored messages.
-        let incarnations = log.map(Incarnations::next).transpose()?;
-        let endpoint = Arc::new(Endpoint {
-            session: crate::host::unique()?,
-            inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone())).collect(),
-            peers,
-            sessions: Mutex::default(),
-            incarnations,
-            message_count: Arc::default(),
-            accepted: AtomicUsize::new(0),
-            warnings: Mutex::default(),
-            config,
-        });
-        endpoint.check_size()?;
-        let mut tasks = JoinSet::new();
-        for peer in &endpoint.peers {
-            tasks.spawn(host::task(endpoint.clone().connect(peer.clone())));
-        }
-        let address = listener.as_ref().map(Listener::local_addr).transpose()?;
-        if let Some(listener) = listener {
-            tasks.spawn(host::task(endpoint.listen(listener)));
-        }
-        Ok(Self { inner: Arc::new(MailboxesInner { inboxes, outboxes, address, delivery, _tasks: Mutex::new(tasks) }) })
-    }
-
-    fn outbox(
-        index: &K,
-        config: &MailboxConfig,
-        notify: &Arc<MailboxNotify>,
-        position: u32,
-        log: Option<&MailboxWal>,
-    ) -> io::Result<Arc<Outbox<M>>> {
-        let name = index.to_value().to_string();
-        match log {
-            None => Ok(Arc::new(Outbox::new(config, notify, position, name))),
-            Some(log) => log.claim::<M, _>(&format!("to {name}"), |store, recovered| {
-                Ok(Outbox::with_store(config, notify, position, name.clone(), Some(store), recovered))
-            }),
-        }
-    }
-
-    fn inbox_of(index: &K, config: &MailboxConfig, log: Option<&MailboxWal>) -> io::Result<Arc<Queue<M>>> {
-        let name = index.to_value().to_string();
-        let (capacity, length) = (config.inbox_capacity, measure::inbox(name.clone()));
-        match log {
-            None => Ok(Arc::new(Queue::measured(capacity, length))),
-            Some(log) => log.claim::<M, _>(&format!("at {name}"), |store, recovered| {
-                let decoded = recovered.messages.into_iter().map(|bytes| wire::decode(&bytes).map(|m| (m, bytes)));
-                let other = || {
-                    let message = format!("the log holds messages of another type for mailbox {name}: add a migration");
-                    io::Error::new(io::ErrorKind::InvalidData, message)
-                };
-                let messages: Vec<(M, _)> = decoded.collect::<Option<_>>().ok_or_else(other)?;
-                Ok(Queue::with_store(capacity, length, Some(store), recovered.taken, messages))
-            }),
-        }
+        Self::builder(config)
+            .optional_listener(listener)
+            .local(local)
+            .peers(&addresses.into())
+            .durable(wal, name)
+            .open()
     }
 
     /// Creates volatile mailboxes that are all on this node, without opening a socket.
@@ -383,8 +318,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     pub fn local(indices: impl IntoIterator<Item = K>, config: &MailboxConfig) -> Self {
         let inboxes = indices.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
         let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
-        let _tasks = Mutex::new(JoinSet::new());
-        Self { inner: Arc::new(MailboxesInner { inboxes, outboxes: BTreeMap::new(), address: None, delivery, _tasks }) }
+        let routes = Arc::new(Routes::new(Peers::new(), BTreeSet::new(), None));
+        Self { inner: Arc::new(MailboxesInner { inboxes, routes, address: None, delivery, _tasks: Arc::default() }) }
     }
 
     /// Returns the address that this node listens on, or `None` if there is no listener.
@@ -407,22 +342,21 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Waits until every message committed so far has been acknowledged by its receiver.
     ///
-    /// With relaxed delivery, waits until every message has been sent or dropped.
+    /// With relaxed delivery, waits until every message has been sent or dropped. Messages to peers that were
+    /// removed from the address book are not waited for.
     ///
     /// # Cancel safety
     /// This method is cancel safe. Wrap it in a timeout, because a dead receiver never acknowledges.
     pub async fn flushed(&self) {
-        for outbox in self.inner.outboxes.values() {
-            outbox.flushed().await;
-        }
+        self.inner.routes.flushed().await;
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This
     /// method is for code that runs outside critical sections.
     ///
-    /// Returns `false` if the message was dropped because it is too large, the outbox is full or `index` has no outbox.
+    /// Returns `false` if the message was dropped because it is too large or the outbox is full.
     pub(crate) fn post(&self, index: &K, message: &M, marks: &FlushBarrier) -> bool {
-        self.inner.outboxes.get(index).is_some_and(|outbox| outbox.post(message, marks))
+        self.inner.routes.post(index, message, marks)
     }
 
     /// Waits for the next message in a local inbox, and never completes if `index` is not local. This method is for
@@ -464,9 +398,8 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
                 other => other,
             };
         }
-        let missing = || EvalError(format!("mailbox {} has no address: add it to the address book", index.to_value()));
-        let outbox = self.inner.outboxes.get(index).ok_or_else(missing)?;
-        outbox.send(section.stage(outbox), &value)
+        let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
+        outbox.send(section.stage(&outbox), &value)
     }
 
     fn class(&self) -> Durability {

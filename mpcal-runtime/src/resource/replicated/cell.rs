@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -22,6 +21,7 @@ use super::values::Values;
 use super::ReplicatedConfig;
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host;
+use crate::resource::net::peers::Peers;
 use crate::txn::cell::{Cell, CellHeader, Decision};
 use crate::value::Data;
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
@@ -105,12 +105,12 @@ impl SetStaging {
 impl<K: Data> SetCell<K> {
     pub(super) fn new(
         me: &K,
-        addresses: &BTreeMap<K, SocketAddr>,
+        peers: &Peers<K>,
         config: &ReplicatedConfig,
         acceptor: AcceptorState<K, Values>,
         log: impl FnOnce(&Arc<CellHeader>) -> Option<ReplicatedLog>,
     ) -> io::Result<Self> {
-        let member = Member::new(me.clone(), addresses.keys().cloned(), host::unique()?, acceptor);
+        let member = Member::new(me.clone(), peers.to_map().into_keys(), host::unique()?, acceptor);
         let core = CellHeader::new();
         let log = log(&core);
         Ok(Self {

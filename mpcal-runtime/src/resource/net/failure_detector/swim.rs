@@ -8,20 +8,23 @@
 //! protocol* (2002).
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::net::SocketAddr;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use foca::{Foca, Identity, Notification, PostcardCodec, Runtime, Timer};
+use futures_util::future::join_all;
+use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::SeedableRng;
 use serde::{Deserialize, Serialize};
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::{FailureDetector, Shared};
-use crate::host::{self, DatagramSocket};
+use super::{FailureDetector, Shared, Suspicions, RESOLVE_TIME};
+use crate::host::{self, Address, DatagramSocket};
+use crate::resource::net::peers::Peers;
 use crate::resource::net::secret::Secret;
 use crate::value::Data;
 
@@ -92,15 +95,94 @@ impl<K: Data> FailureDetector<K> {
         addresses: &BTreeMap<K, SocketAddr>,
         config: &SwimConfig,
     ) -> Self {
-        let others: BTreeMap<K, SocketAddr> =
-            addresses.iter().filter(|(k, _)| *k != me).map(|(k, a)| (k.clone(), *a)).collect();
-        let suspected: BTreeMap<K, Shared<bool>> = addresses.keys().map(|k| (k.clone(), Shared::new(false))).collect();
-        let by_address = others.iter().filter_map(|(k, address)| Some((*address, suspected.get(k)?.clone()))).collect();
-        let mut tasks = JoinSet::new();
-        if let Some(address) = addresses.get(me) {
-            tasks.spawn(host::task(run(socket.into(), *address, by_address, config.clone())));
+        Self::swim_with_peers(socket, me, &addresses.into(), config)
+    }
+
+    /// Creates a detector like [`swim`](Self::swim), for processes that may have names and may be added and removed
+    /// later.
+    ///
+    /// The name of a process that is not up is resolved once per period, and so is the name of `me`, whose lowest IP
+    /// address is advertised. All other processes are suspected while the name of `me` has never resolved.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    #[must_use]
+    pub fn swim_with_peers(socket: impl Into<DatagramSocket>, me: &K, peers: &Peers<K>, config: &SwimConfig) -> Self {
+        let (socket, me, config) = (socket.into(), me.clone(), config.clone());
+        Self::start(peers, |suspected| async move {
+            let view = View { me, suspected, processes: Mutex::default(), up: Mutex::default() };
+            view.follow(&config);
+            futures_util::future::join(view.resolve_names(config.period), run(socket, &view, &config)).await;
+        })
+    }
+}
+
+/// The mapping between the processes in the address book and the socket addresses by which SWIM knows them.
+struct View<K: Data> {
+    me: K,
+    suspected: Arc<Suspicions<K>>,
+    processes: Mutex<BTreeMap<K, SwimPeer>>,
+    /// The socket addresses of the members that SWIM considers alive.
+    up: Mutex<BTreeSet<SocketAddr>>,
+}
+
+struct SwimPeer {
+    address: Address,
+    sockets: Vec<SocketAddr>,
+    /// The time until which the process is not suspected although it has not been seen. `None` once it has been.
+    grace: Option<Instant>,
+}
+
+impl<K: Data> View<K> {
+    /// Applies the changes of the address book.
+    fn follow(&self, config: &SwimConfig) {
+        let (book, mut processes) = (self.suspected.peers.to_map(), self.processes.lock());
+        processes.retain(|index, peer| book.get(index) == Some(&peer.address));
+        for (index, address) in book {
+            let (sockets, grace) =
+                (Vec::from_iter(address.socket_addr()), host::after(config.period + config.suspicion));
+            processes.entry(index).or_insert(SwimPeer { address, sockets, grace: Some(grace) });
         }
-        Self::new(suspected, tasks)
+        drop(processes);
+        self.suspected.suspect_removed();
+    }
+
+    /// Returns this process's entry and those of the processes that are not up.
+    fn missing(&self) -> Vec<(K, Address, Vec<SocketAddr>)> {
+        let (processes, up) = (self.processes.lock(), self.up.lock());
+        let missing = processes.iter().filter(|(_, peer)| !peer.sockets.iter().any(|socket| up.contains(socket)));
+        missing.map(|(index, peer)| (index.clone(), peer.address.clone(), peer.sockets.clone())).collect()
+    }
+
+    fn own_address(&self) -> Option<SocketAddr> {
+        self.processes.lock().get(&self.me)?.sockets.iter().min().copied()
+    }
+
+    async fn resolve_names(&self, period: Duration) {
+        loop {
+            let names = self.missing().into_iter().filter(|(_, address, _)| address.socket_addr().is_none());
+            join_all(names.map(|(index, address, _)| self.resolve(index, address)).collect::<Vec<_>>()).await;
+            host::sleep(period).await;
+        }
+    }
+
+    async fn resolve(&self, index: K, address: Address) {
+        let Ok(Ok(sockets)) = host::timeout(RESOLVE_TIME, address.resolve()).await else { return };
+        if let Some(peer) = self.processes.lock().get_mut(&index).filter(|peer| peer.address == address) {
+            peer.sockets = sockets;
+        }
+    }
+
+    /// Updates the flags that critical sections read.
+    fn publish(&self) {
+        let (mut processes, up, now) = (self.processes.lock(), self.up.lock(), host::now());
+        for (index, peer) in processes.iter_mut().filter(|(index, _)| **index != self.me) {
+            let is_up = peer.sockets.iter().any(|socket| up.contains(socket));
+            peer.grace = peer.grace.filter(|until| !is_up && now < *until);
+            if peer.grace.is_none() {
+                set_suspected(&self.suspected.flag(index), !is_up);
+            }
+        }
     }
 }
 
@@ -153,38 +235,30 @@ impl Ord for ScheduledTimer {
     }
 }
 
-/// The SWIM failure detector's current belief about whether one other process is alive.
-struct SwimPeer {
-    suspected: Shared<bool>,
-    up: bool,
-}
-
-/// Runs the SWIM failure detection protocol on `socket`. `others` has a flag for each other process, and this task
-/// keeps the flag `true` while that process is suspected.
-async fn run(
-    socket: DatagramSocket,
-    address: SocketAddr,
-    others: BTreeMap<SocketAddr, Shared<bool>>,
-    config: SwimConfig,
-) {
+/// Runs the SWIM protocol on `socket`, and keeps the suspicions in `view` up to date.
+async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfig) {
+    let mut address = loop {
+        match view.own_address() {
+            Some(address) => break address,
+            None => host::sleep(config.round_trip).await,
+        }
+        view.follow(config);
+        view.publish();
+    };
     let Ok(seed) = crate::host::random_bytes() else { return };
     // A restarted process needs a higher generation. This assumes that no process starts twice in one millisecond.
     let since = host::time_of_day().duration_since(UNIX_EPOCH).unwrap_or_default();
     let process = SwimIdentity { address, generation: since.as_millis() as u64 };
-    let size = NonZeroU32::new(others.len() as u32 + 1).unwrap_or(NonZeroU32::MIN);
+    let size = NonZeroU32::new(view.processes.lock().len() as u32).unwrap_or(NonZeroU32::MIN);
     let mut protocol = foca::Config::new_lan(size);
     protocol.probe_period = config.period;
     protocol.probe_rtt = config.round_trip;
     protocol.suspect_to_down_after = config.suspicion;
     protocol.notify_down_members = true;
     let mut foca = Foca::new(process, protocol, StdRng::from_seed(seed), PostcardCodec);
-    let mut peers: BTreeMap<SocketAddr, SwimPeer> =
-        others.into_iter().map(|(a, suspected)| (a, SwimPeer { suspected, up: false })).collect();
     let mut timers: BinaryHeap<Reverse<ScheduledTimer>> = BinaryHeap::new();
     let mut timer_count = 0;
-    let start = host::now();
-    let mut announce_at = start;
-    let mut is_grace_over = false;
+    let mut announce_at = host::now();
     let mut buffer = vec![0; 2 * MAX_DATAGRAM];
     loop {
         let mut effects = SwimEffects::default();
@@ -192,10 +266,18 @@ async fn run(
         // Announce this process to every peer that is not up: the peer may have restarted, or may not know of it yet.
         if announce_at <= now {
             announce_at = now + config.period;
-            is_grace_over = is_grace_over || now >= start + config.period + config.suspicion;
-            for (address, _) in peers.iter().filter(|(_, peer)| !peer.up) {
-                let _ = foca.announce(SwimIdentity { address: *address, generation: 0 }, &mut effects);
+            view.follow(config);
+            if let Some(moved) = view.own_address().filter(|own| *own != address) {
+                address = moved;
+                let generation = foca.identity().generation + 1;
+                let _ = foca.change_identity(SwimIdentity { address, generation }, &mut effects);
             }
+            for (_, _, sockets) in view.missing().into_iter().filter(|(index, ..)| *index != view.me) {
+                for address in sockets {
+                    let _ = foca.announce(SwimIdentity { address, generation: 0 }, &mut effects);
+                }
+            }
+            view.publish();
         }
         while let Some(Reverse(ScheduledTimer(at, ..))) = timers.peek() {
             if *at > now {
@@ -207,10 +289,7 @@ async fn run(
                 }
             }
         }
-        apply_effects(effects, &socket, &config, &mut peers, &mut timers, &mut timer_count).await;
-        if is_grace_over {
-            peers.values().filter(|peer| !peer.up).for_each(|peer| set_suspected(&peer.suspected, true));
-        }
+        apply_effects(effects, &socket, config, view, &mut timers, &mut timer_count).await;
         let next = timers.peek().map_or(announce_at, |Reverse(ScheduledTimer(at, ..))| (*at).min(announce_at));
         tokio::select! {
             biased;
@@ -225,25 +304,27 @@ async fn run(
                 if let Err(error) = foca.handle_data(data, &mut effects) {
                     tracing::debug!(%from, %error, "SWIM failed to handle a datagram");
                 }
-                apply_effects(effects, &socket, &config, &mut peers, &mut timers, &mut timer_count).await;
+                apply_effects(effects, &socket, config, view, &mut timers, &mut timer_count).await;
             }
         }
     }
 }
 
-async fn apply_effects(
+async fn apply_effects<K: Data>(
     effects: SwimEffects,
     socket: &DatagramSocket,
     config: &SwimConfig,
-    peers: &mut BTreeMap<SocketAddr, SwimPeer>,
+    view: &View<K>,
     timers: &mut BinaryHeap<Reverse<ScheduledTimer>>,
     timer_count: &mut u64,
 ) {
-    for (address, up) in effects.changes {
-        if let Some(peer) = peers.get_mut(&address) {
-            peer.up = up;
-            set_suspected(&peer.suspected, !up);
+    for (address, is_up) in effects.changes {
+        if is_up {
+            view.up.lock().insert(address);
+        } else {
+            view.up.lock().remove(&address);
         }
+        view.publish();
     }
     for (after, timer) in effects.timers {
         *timer_count += 1;

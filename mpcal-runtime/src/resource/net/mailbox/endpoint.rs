@@ -1,7 +1,7 @@
 //! The network endpoint of a set of mailboxes: the state that all connections share, and the connect and accept loops.
 
-use std::collections::HashSet;
-use std::io::{self, Write};
+use std::fmt::Display;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,18 +15,14 @@ use tokio::task::JoinSet;
 use super::connection::Connection;
 use super::handshake::{ConnectionRole, Handshake};
 use super::incarnations::Incarnations;
-use super::outbox::Peer;
-use super::pending::{HandshakeStage, PendingHandshakes};
+use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
 use super::wire::{self, PeerInfo};
 use super::{MailboxConfig, Message};
 use crate::base::error::panic_text;
-use crate::host::{self, sleep, timeout, Listener, Stream};
+use crate::host::{self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings};
 use crate::resource::local::queue::Queue;
-
-/// The maximum number of distinct warnings about peers, so that unauthenticated peers cannot fill the disk with logs.
-const MAX_WARNINGS: usize = 64;
 
 /// This node's network endpoint for one set of mailboxes. It holds the state that all connections share, such as the
 /// local inboxes and the list of peers.
@@ -38,7 +34,10 @@ pub(super) struct Endpoint<M> {
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
     pub(super) inboxes: Vec<(Vec<u8>, Arc<Queue<M>>)>,
-    pub(super) peers: Vec<Arc<Peer<M>>>,
+    /// The remote nodes in the address book.
+    pub(super) links: Mutex<Vec<Arc<Link<M>>>>,
+    /// The IP addresses of those nodes.
+    pub(super) members: Arc<Members>,
     pub(super) sessions: Mutex<Sessions>,
     /// The restart counters (epochs) of this node and its peers, or `None` if the mailboxes are not durable. The
     /// counters let this node refuse a peer that runs with an outdated write-ahead log.
@@ -48,21 +47,27 @@ pub(super) struct Endpoint<M> {
     /// The number of open inbound connections that have passed authentication. It is limited to
     /// `config.max_connections`.
     pub(super) accepted: AtomicUsize,
-    /// The warnings that were already logged, so that each is logged only once.
-    pub(super) warnings: Mutex<HashSet<String>>,
+    pub(super) warnings: Warnings,
 }
 
 /// A guard that makes one connection the only sender of messages to a peer. It holds the peer's `send_lock`.
 type SendGuard = OwnedMutexGuard<()>;
 
 impl<M: Message> Endpoint<M> {
-    /// Runs the task that connects to `peer` and sends it the messages in its outboxes. The task never ends, and
-    /// reconnects with exponential backoff.
-    ///
-    /// It connects only when there are messages to send and no other connection is sending them.
-    pub(super) async fn connect(self: Arc<Self>, peer: Arc<Peer<M>>) {
+    /// Runs the task that connects to a peer and sends it the messages in its outboxes, until the link is closed.
+    pub(super) async fn connect(self: Arc<Self>, link: Arc<Link<M>>) {
+        tokio::select! {
+            biased;
+            () = link.closed() => {}
+            () = self.keep_connecting(&link) => {}
+        }
+    }
+
+    /// Connects whenever there are messages to send and no other connection is sending them, with exponential backoff.
+    async fn keep_connecting(&self, link: &Link<M>) {
         self.wait_until_durable().await;
-        let mut failures = 0u32;
+        let peer = &link.peer;
+        let (mut failures, mut first_address) = (0u32, 0usize);
         loop {
             peer.notify.wait_until(|| peer.has_messages()).await;
             let send_guard = peer.send_lock.clone().lock_owned().await;
@@ -70,13 +75,11 @@ impl<M: Message> Endpoint<M> {
                 continue;
             }
             let before = peer.progress();
-            match self.connect_once(&peer, send_guard).await {
-                Ok(()) => {}
-                Err(error) => {
-                    peer.connection_lost();
-                    tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
-                    self.warn_once(&error, &peer.address);
-                }
+            if let Err(error) = self.connect_once(link, first_address, send_guard).await {
+                peer.connection_lost();
+                tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
+                self.warn(&error, &peer.address, true);
+                first_address = first_address.wrapping_add(1);
             }
             // Reset the backoff only if messages got through, so that a connection that keeps breaking also backs off.
             failures = if peer.progress() > before { 0 } else { (failures + 1).min(6) };
@@ -84,19 +87,29 @@ impl<M: Message> Endpoint<M> {
         }
     }
 
-    /// Connects to a peer and serves the connection until it breaks. Returns `Err` if connecting or
+    /// Connects to a peer and serves the connection until it breaks or the peer moves. Returns `Err` if connecting or
     /// [`serve`](Self::serve) fails.
-    async fn connect_once(&self, peer: &Arc<Peer<M>>, send_guard: SendGuard) -> io::Result<()> {
-        let connection = timeout(self.config.handshake_timeout, async {
-            let stream = Stream::connect(peer.address).await?;
-            let (reader, writer) = transport::secure(stream, ConnectionRole::Connects, &self.config).await?;
-            let mut handshake = Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config).await?;
-            handshake.send_info(&self.info(true)).await?;
-            let remote = handshake.authenticate().await?;
-            Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard))).await
-        })
-        .await??;
-        self.serve(connection, peer.address).await
+    async fn connect_once(&self, link: &Link<M>, first_address: usize, send_guard: SendGuard) -> io::Result<()> {
+        let (peer, limit, start) = (&link.peer, self.config.handshake_timeout, host::now());
+        let (stream, to) = timeout(limit, peer.address.connect_from(first_address)).await??;
+        let traffic = Arc::new(Traffic::default());
+        let served = async {
+            let connection = timeout(limit.saturating_sub(host::now() - start), async {
+                let halves = transport::secure(stream, ConnectionRole::Connects, &self.config).await?;
+                let (reader, writer) = traffic.observe(halves);
+                let mut handshake = Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config).await?;
+                handshake.send_info(&self.info(true)).await?;
+                let remote = handshake.authenticate().await?;
+                Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard))).await
+            })
+            .await??;
+            self.serve(connection, to).await
+        };
+        tokio::select! {
+            biased;
+            result = served => result,
+            () = link.moved_from(to.ip(), &traffic, &self.members) => Ok(()),
+        }
     }
 
     /// Exchanges messages over an established connection until it breaks.
@@ -113,7 +126,7 @@ impl<M: Message> Endpoint<M> {
         tracing::debug!(%from, %error, "mailbox connection lost");
         // An unreadable message is retransmitted forever, so the operator needs to know.
         if error.kind() == io::ErrorKind::InvalidData {
-            self.warn_once(&error, &from.ip());
+            self.warn(&error, &from.ip(), true);
         }
         Ok(())
     }
@@ -154,64 +167,48 @@ impl<M: Message> Endpoint<M> {
     }
 
     /// Warns about a connection error that the operator has to fix, such as a rejected handshake.
-    ///
-    /// Each distinct warning is logged once. The warning goes to standard error if no `tracing` subscriber is
-    /// installed.
-    fn warn_once(&self, error: &io::Error, peer: &dyn std::fmt::Display) {
-        use io::ErrorKind::{ConnectionRefused, InvalidData, PermissionDenied, UnexpectedEof};
-        let is_actionable = matches!(error.kind(), ConnectionRefused | InvalidData | PermissionDenied | UnexpectedEof)
-            && error.get_ref().is_some();
-        let message = format!("mailbox connection with {peer} failed: {error}");
-        {
-            let mut warnings = self.warnings.lock();
-            if !is_actionable || warnings.len() >= MAX_WARNINGS || !warnings.insert(message.clone()) {
-                return;
-            }
-        }
-        if tracing::dispatcher::has_been_set() {
-            tracing::warn!("{message}");
-        } else {
-            // Standard error may be closed, which must not cause a panic.
-            let _ = writeln!(io::stderr(), "{message}");
+    fn warn(&self, error: &io::Error, peer: &dyn Display, is_member: bool) {
+        use io::ErrorKind::{ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof};
+        let kinds = [ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof];
+        if kinds.contains(&error.kind()) && error.get_ref().is_some() {
+            self.warnings.warn("mailbox connection", peer, is_member, error);
         }
     }
 
     /// Accepts inbound connections forever, and serves each in its own task.
     pub(super) async fn listen(self: Arc<Self>, listener: Listener) {
         self.wait_until_durable().await;
-        let mut pending = PendingHandshakes::new(self.peers.iter().map(|peer| peer.address.ip()));
+        let mut pending = PendingHandshakes::default();
         let mut connections = JoinSet::new();
         loop {
             let (stream, from) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
                     // The most likely cause is a lack of file descriptors, so wait for some to be closed.
-                    tracing::warn!(
-                        %error,
-                        address = ?listener.local_addr().ok(),
-                        "mailbox listener cannot accept a connection and will retry: check the open file limit"
-                    );
+                    self.warnings.cannot_accept(&listener, &error);
                     sleep(self.config.reconnect_after).await;
                     continue;
                 }
             };
             while connections.try_join_next().is_some() {}
             let (this, stage) = (self.clone(), HandshakeStage::default());
-            let reached = stage.clone();
+            let (reached, is_member) = (stage.clone(), self.members.recognizes(from.ip()));
             let task = connections.spawn(host::task(async move {
                 if let Err(error) = this.serve_accepted(stream, from, &reached).await {
                     tracing::debug!(%from, %error, "inbound mailbox connection failed");
-                    this.warn_once(&error, &from.ip());
+                    this.warn(&error, &from.ip(), is_member);
                 }
             }));
-            pending.add(from.ip(), stage, task);
+            pending.add(from.ip(), is_member, stage, task);
         }
     }
 
     /// Performs the handshake on an accepted connection, and then serves the connection until it breaks.
     async fn serve_accepted(&self, stream: Stream, from: SocketAddr, stage: &HandshakeStage) -> io::Result<()> {
-        let established = timeout(self.config.handshake_timeout, async {
-            let (reader, writer) = transport::secure(stream, ConnectionRole::Accepts, &self.config).await?;
+        let (limit, start, traffic) = (self.config.handshake_timeout, host::now(), Arc::new(Traffic::default()));
+        let authenticated = timeout(limit, async {
+            let halves = transport::secure(stream, ConnectionRole::Accepts, &self.config).await?;
+            let (reader, writer) = traffic.observe(halves);
             let mut handshake = Handshake::begin(reader, writer, ConnectionRole::Accepts, &self.config).await?;
             stage.mark_hello_received();
             let remote = handshake.authenticate().await?;
@@ -221,13 +218,27 @@ impl<M: Message> Endpoint<M> {
                     format!("the accepting node is at its limit of {limit} connections: raise `max_connections`");
                 return Err(handshake.refuse(&reason).await);
             };
-            let send_guard = self.claim_return_path(&remote, from.ip());
-            handshake.send_info(&self.info(send_guard.is_some())).await?;
-            Ok((Connection::establish(self, handshake, &remote, send_guard).await?, permit))
+            Ok((handshake, remote, permit))
         });
-        let (connection, _permit) = established.await??;
-        stage.mark_complete();
-        self.serve(connection, from).await
+        let (mut handshake, remote, _permit) = authenticated.await??;
+        let (link, send_guard) = self.claim_return_path(&remote, from.ip()).unzip();
+        let send_guard = link.as_ref().map(|link| link.peer.clone()).zip(send_guard);
+        let served = async {
+            let established = timeout(limit.saturating_sub(host::now() - start), async {
+                handshake.send_info(&self.info(send_guard.is_some())).await?;
+                Connection::establish(self, handshake, &remote, send_guard).await
+            });
+            let connection = established.await??;
+            stage.mark_complete();
+            self.serve(connection, from).await
+        };
+        let Some(link) = link else { return served.await };
+        tokio::select! {
+            biased;
+            () = link.closed() => Ok(()),
+            result = served => result,
+            () = link.moved_from(from.ip(), &traffic, &self.members) => Ok(()),
+        }
     }
 
     /// Decides whether to accept a connection from an authenticated peer. `Err` holds the reason for a refusal.
@@ -271,17 +282,18 @@ impl<M: Message> Endpoint<M> {
     /// from the address book, with the lock that allows sending to that peer. Returns `None` unless a peer meets all of
     /// these conditions:
     ///
-    /// - The peer's IP address is `from`.
+    /// - The peer's address is `from`, or last resolved to it.
     /// - The connecting node hosts every mailbox that the address book lists for the peer.
     /// - No other connection is sending to the peer.
-    fn claim_return_path(&self, remote: &PeerInfo, from: IpAddr) -> Option<(Arc<Peer<M>>, SendGuard)> {
-        let is_theirs = |peer: &&Arc<Peer<M>>| {
-            peer.address.ip().to_canonical() == from.to_canonical()
-                && peer.outboxes.iter().all(|(index, _)| remote.mailboxes.contains(index))
+    fn claim_return_path(&self, remote: &PeerInfo, from: IpAddr) -> Option<(Arc<Link<M>>, SendGuard)> {
+        let is_theirs = |link: &&Arc<Link<M>>| {
+            self.members.is_at(&link.peer.address, from)
+                && link.peer.outboxes.iter().all(|(index, _)| remote.mailboxes.contains(index))
         };
-        let peer = self.peers.iter().find(is_theirs)?;
-        let send_guard = peer.send_lock.clone().try_lock_owned().ok()?;
-        Some((peer.clone(), send_guard))
+        let links = self.links.lock();
+        let link = links.iter().find(is_theirs)?;
+        let send_guard = link.peer.send_lock.clone().try_lock_owned().ok()?;
+        Some((link.clone(), send_guard))
     }
 }
 

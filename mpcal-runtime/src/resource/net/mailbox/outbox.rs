@@ -5,7 +5,6 @@
 
 use std::collections::VecDeque;
 use std::marker::PhantomData;
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
 
@@ -17,7 +16,7 @@ use super::persistence::{MailboxStore, RecoveredMailbox, Watermarks, LOCAL_SENDE
 use super::wire::{self, Frame};
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
-use crate::host::run_apart;
+use crate::host::{run_apart, Address};
 use crate::measure::{self, Gauge};
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
@@ -26,7 +25,7 @@ use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
 /// The sending side's state for one remote node: its address, and an outbox for each mailbox that the node hosts. At
 /// most one connection at a time sends the messages in these outboxes.
 pub(super) struct Peer<M> {
-    pub(super) address: SocketAddr,
+    pub(super) address: Address,
     /// One outbox for each mailbox that the peer hosts. Each is paired with the mailbox's serialized index, the `i` in
     /// a model's `network[i]`.
     pub(super) outboxes: Vec<(Vec<u8>, Arc<Outbox<M>>)>,
@@ -68,10 +67,9 @@ pub(super) struct Outbox<M> {
     /// The mailbox's index in TLA+ notation, for error messages.
     pub(super) name: String,
     delivery: Delivery,
-    /// The notifier that wakes the connection to the receiving node when this outbox has messages to send.
-    notify: Arc<MailboxNotify>,
-    /// The index of this outbox in `Peer::outboxes`, the list of all outboxes for the same remote node.
-    position: u32,
+    /// The notifier that wakes the connection to the receiving node when this outbox has messages to send, and the
+    /// index of this outbox in that node's `Peer::outboxes`. Both change if the mailbox gets another address.
+    notify: Mutex<(Arc<MailboxNotify>, u32)>,
     /// The tasks that wait for the outbox to become empty.
     empty: Waiters,
     /// The gauge that reports the number of queued messages.
@@ -178,8 +176,7 @@ impl<M: Message> Outbox<M> {
             length: measure::outbox(name.clone()),
             name,
             delivery: config.delivery,
-            notify: notify.clone(),
-            position,
+            notify: Mutex::new((notify.clone(), position)),
             empty: Waiters::default(),
             store,
             _messages: PhantomData,
@@ -241,7 +238,7 @@ impl<M: Message> Outbox<M> {
             queue.messages.push_back((Payload::Ready(encoded.into()), marks.clone()));
             self.length.set(queue.messages.len() as f64);
         }
-        self.notify.mark_ready(self.position);
+        self.mark_ready();
         true
     }
 
@@ -361,7 +358,7 @@ impl<M: Message> Outbox<M> {
                 *payload = encoded;
             }
             drop(queue);
-            outbox.notify.mark_ready(outbox.position);
+            outbox.mark_ready();
         });
         spawned.is_ok()
     }
@@ -395,6 +392,16 @@ impl<M: Message> Outbox<M> {
 }
 
 impl<M> Outbox<M> {
+    /// Makes this outbox the one at `position` in the list of the peer that `notify` belongs to.
+    pub(super) fn attach(&self, notify: &Arc<MailboxNotify>, position: u32) {
+        *self.notify.lock() = (notify.clone(), position);
+    }
+
+    fn mark_ready(&self) {
+        let (notify, position) = &*self.notify.lock();
+        notify.mark_ready(*position);
+    }
+
     fn is_empty(&self) -> bool {
         self.queue.lock().messages.is_empty()
     }
@@ -495,7 +502,7 @@ impl<M: Message> Cell for Outbox<M> {
 
     fn committed(&self, staged: &mut OutboxStaging) {
         if staged.committed {
-            self.notify.mark_ready(self.position);
+            self.mark_ready();
         }
     }
 

@@ -10,7 +10,7 @@
 //! A flood of connections therefore cannot lock out a cluster member. A flood from another address uses different
 //! slots, and a flood from the member's own address competes with the member only until the member's `Hello` arrives.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const SLOTS_PER_UNKNOWN_ADDRESS: usize = 64;
 
 /// The progress of one handshake, shared between the connection's task and the accept loop.
 #[derive(Clone, Debug, Default)]
-pub(super) struct HandshakeStage(Arc<AtomicU8>);
+pub(crate) struct HandshakeStage(Arc<AtomicU8>);
 
 const SILENT: u8 = 0;
 const HELLO_RECEIVED: u8 = 1;
@@ -34,13 +34,13 @@ const COMPLETE: u8 = 2;
 
 impl HandshakeStage {
     /// Records that the peer has sent a valid `Hello` frame.
-    pub(super) fn mark_hello_received(&self) {
+    pub(crate) fn mark_hello_received(&self) {
         self.0.store(HELLO_RECEIVED, Ordering::Relaxed);
     }
 
     /// Records that the handshake is complete. The connection then stops counting towards the limit on unfinished
     /// handshakes, and cannot be evicted.
-    pub(super) fn mark_complete(&self) {
+    pub(crate) fn mark_complete(&self) {
         self.0.store(COMPLETE, Ordering::Relaxed);
     }
 }
@@ -63,31 +63,29 @@ impl PendingHandshake {
 }
 
 /// The inbound connections that have not completed their handshake, grouped by source address.
-pub(super) struct PendingHandshakes {
-    /// The IP addresses of the cluster's configured nodes. Each has its own quota of unfinished handshakes, so that
-    /// connections from unknown addresses cannot crowd it out. An IPv6 address is reduced to its /64 prefix.
-    book: BTreeSet<IpAddr>,
+#[derive(Default)]
+pub(crate) struct PendingHandshakes {
     /// The unfinished handshakes, grouped by source address. Each cluster member's address has its own group.
     /// Connections from all other addresses are grouped under the key `None`.
     groups: BTreeMap<Option<IpAddr>, Vec<PendingHandshake>>,
 }
 
 impl PendingHandshakes {
-    pub(super) fn new(book: impl IntoIterator<Item = IpAddr>) -> Self {
-        Self { book: book.into_iter().map(network).collect(), groups: BTreeMap::new() }
-    }
-
     /// Starts to track the handshake of a newly accepted connection. If that would exceed a limit on unfinished
-    /// handshakes, closes another unfinished connection to make room.
-    pub(super) fn add(&mut self, from: IpAddr, stage: HandshakeStage, task: AbortHandle) {
+    /// handshakes, closes another unfinished connection to make room. `is_member` is `true` if `from` is in the address
+    /// book.
+    pub(crate) fn add(&mut self, from: IpAddr, is_member: bool, stage: HandshakeStage, task: AbortHandle) {
         let from = network(from);
-        let group = self.groups.entry(self.book.get(&from).copied()).or_default();
+        if is_member && !self.groups.contains_key(&Some(from)) {
+            // Members come and go, so drop the groups that are no longer in use.
+            self.groups.retain(|_, group| !group.iter().all(PendingHandshake::is_finished));
+        }
+        let group = self.groups.entry(is_member.then_some(from)).or_default();
         if group.len() >= SLOTS_PER_UNKNOWN_ADDRESS {
             group.retain(|handshake| !handshake.is_finished());
         }
-        let is_known = self.book.contains(&from);
         let same_address = group.iter().filter(|handshake| handshake.from == from).count();
-        let victim = if !is_known && same_address >= SLOTS_PER_UNKNOWN_ADDRESS {
+        let victim = if !is_member && same_address >= SLOTS_PER_UNKNOWN_ADDRESS {
             pick_victim(group, |handshake| handshake.from == from)
         } else if group.len() >= SLOTS {
             pick_victim(group, |_| true)
@@ -120,7 +118,7 @@ fn pick_victim(group: &[PendingHandshake], is_candidate: impl Fn(&PendingHandsha
 ///
 /// The key is the whole address for IPv4. For IPv6 it is the /64 prefix, because one client can use any address within
 /// its prefix.
-fn network(address: IpAddr) -> IpAddr {
+pub(super) fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
         v4 @ IpAddr::V4(_) => v4,
@@ -140,13 +138,12 @@ mod tests {
 
     impl Fixture {
         fn new() -> Self {
-            let book = [IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2])];
-            Self { pending: PendingHandshakes::new(book), tasks: tokio::task::JoinSet::new() }
+            Self { pending: PendingHandshakes::default(), tasks: tokio::task::JoinSet::new() }
         }
 
         fn connect(&mut self, from: [u8; 4]) -> (HandshakeStage, AbortHandle) {
             let (stage, task) = (HandshakeStage::default(), self.tasks.spawn(std::future::pending()));
-            self.pending.add(from.into(), stage.clone(), task.clone());
+            self.pending.add(from.into(), matches!(from, [10, 0, 0, 1 | 2]), stage.clone(), task.clone());
             (stage, task)
         }
 

@@ -1,0 +1,254 @@
+//! Network addresses that may contain a host name, and the connection procedure for them.
+//!
+//! A name is resolved for every connection. Its addresses are tried with staggered starts, as in Happy Eyeballs
+//! (RFC 8305), so that an address which never answers does not hold up the others.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::io;
+use std::net::SocketAddr;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{channels, Listener, Stream};
+use crate::host::{sleep, with, Boxed};
+
+/// The time that a connection attempt runs alone before the next address is tried as well.
+const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
+
+/// The shortest interval at which a name is resolved again to find out whether a silent peer has moved.
+pub(crate) const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The length limit of a DNS name, including a final dot.
+const MAX_NAME: usize = 254;
+
+/// The address of a service: a host name or an IP address, a port, and optionally a [channel](Self::channel).
+///
+/// The text form is `host:port`, or `host:port/channel`. Parsing does not resolve the name.
+///
+/// # Examples
+/// ```
+/// use mpcal_runtime::host::Address;
+///
+/// let address: Address = "node2.example:7000".parse()?;
+/// assert_eq!(address.port(), 7000);
+/// assert_eq!(address.channel("net").to_string(), "node2.example:7000/net");
+/// # Ok::<(), mpcal_runtime::host::AddressError>(())
+/// ```
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Address {
+    target: Target,
+    channel: Option<Arc<str>>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Target {
+    Socket(SocketAddr),
+    Name(Arc<str>, u16),
+}
+
+/// The error for text that is not an [`Address`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("invalid address `{}`: {reason}; write `host:port`, where the host is a name or an IP address", text.escape_debug())]
+pub struct AddressError {
+    text: String,
+    reason: &'static str,
+}
+
+impl Address {
+    /// Returns the address of the channel `name` on the same port, which [`Channels`](super::Channels) must serve.
+    ///
+    /// Connecting fails if the name is longer than 255 bytes.
+    #[must_use]
+    pub fn channel(&self, name: &str) -> Self {
+        Self { target: self.target.clone(), channel: Some(name.into()) }
+    }
+
+    /// Returns the port.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        match &self.target {
+            Target::Socket(socket) => socket.port(),
+            Target::Name(_, port) => *port,
+        }
+    }
+
+    /// Returns the IP address and the port, or `None` if the host is a name.
+    #[must_use]
+    pub fn socket_addr(&self) -> Option<SocketAddr> {
+        match &self.target {
+            Target::Socket(socket) => Some(*socket),
+            Target::Name(..) => None,
+        }
+    }
+
+    /// Asks the current [`Host`](crate::host::Host) for the socket addresses of this address. The result is not empty.
+    ///
+    /// # Errors
+    /// Fails with [`NotFound`](io::ErrorKind::NotFound) if the name cannot be resolved.
+    pub fn resolve(&self) -> Boxed<io::Result<Vec<SocketAddr>>> {
+        let (name, found) = match &self.target {
+            Target::Socket(socket) => return Box::pin(std::future::ready(Ok(vec![*socket]))),
+            Target::Name(name, port) => (name.clone(), with(|host| host.resolve(name, *port))),
+        };
+        Box::pin(async move {
+            let reason = match found.await {
+                Ok(sockets) if !sockets.is_empty() => return Ok(sockets),
+                Ok(_) => "the name has no address".to_owned(),
+                Err(error) => error.to_string(),
+            };
+            Err(io::Error::new(io::ErrorKind::NotFound, format!("cannot resolve `{name}`: {reason}")))
+        })
+    }
+
+    /// Listens on the first of this address's socket addresses that can be bound. The channel is ignored.
+    ///
+    /// # Errors
+    /// Fails if the name cannot be resolved or no address can be bound. The message names this address.
+    pub async fn listen(&self) -> io::Result<Listener> {
+        let context = |error: io::Error| io::Error::new(error.kind(), format!("cannot listen on {self}: {error}"));
+        let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
+        for socket in self.resolve().await.map_err(context)? {
+            match Listener::bind(socket).await {
+                Ok(listener) => return Ok(listener),
+                // Another address would hide that a second process is running as the same node.
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(context(error)),
+                Err(error) => failure = error,
+            }
+        }
+        Err(context(failure))
+    }
+
+    /// Resolves the name, connects to the first address that answers, and selects the channel if there is one.
+    ///
+    /// While no address answers, the name is resolved again every second, and new addresses are tried too. The call
+    /// has no time limit of its own.
+    ///
+    /// # Errors
+    /// Fails if the name cannot be resolved, or with the last attempt's error if all addresses fail.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn connect(&self) -> io::Result<Stream> {
+        Ok(self.connect_from(0).await?.0)
+    }
+
+    /// Connects like [`connect`](Self::connect), and also returns the socket address that answered.
+    ///
+    /// The attempts begin at position `first`, modulo the number of addresses. A caller that counts its failures in
+    /// `first` gets past an address that accepts connections but belongs to another service.
+    pub(crate) async fn connect_from(&self, first: usize) -> io::Result<(Stream, SocketAddr)> {
+        let header = self.channel.as_deref().map(channels::header).transpose()?;
+        let (mut stream, socket) = match &self.target {
+            Target::Socket(socket) => (Stream::connect(*socket).await?, *socket),
+            Target::Name(..) => self.race(first).await?,
+        };
+        if let Some(header) = header {
+            channels::select(&mut stream, &header).await?;
+        }
+        Ok((stream, socket))
+    }
+
+    /// Runs staggered connection attempts to the name's addresses, and returns the first that succeeds.
+    async fn race(&self, first: usize) -> io::Result<(Stream, SocketAddr)> {
+        let mut known = self.resolve().await?;
+        let mut untried: VecDeque<SocketAddr> = known.iter().copied().collect();
+        untried.rotate_left(first % known.len());
+        let resolve_later = || {
+            Box::pin(async {
+                sleep(RESOLVE_INTERVAL).await;
+                self.resolve().await
+            })
+        };
+        let (mut attempts, mut resolved) = (FuturesUnordered::new(), resolve_later());
+        loop {
+            if let Some(socket) = untried.pop_front() {
+                attempts.push(async move { Ok::<_, io::Error>((Stream::connect(socket).await?, socket)) });
+            }
+            tokio::select! {
+                biased;
+                Some(attempt) = attempts.next() => {
+                    if attempt.is_ok() || (attempts.is_empty() && untried.is_empty()) {
+                        return attempt;
+                    }
+                }
+                () = sleep(ATTEMPT_DELAY), if !untried.is_empty() => {}
+                sockets = &mut resolved => {
+                    for socket in sockets.unwrap_or_default() {
+                        if !known.contains(&socket) {
+                            known.push(socket);
+                            untried.push_front(socket);
+                        }
+                    }
+                    resolved = resolve_later();
+                }
+            }
+        }
+    }
+}
+
+impl From<SocketAddr> for Address {
+    fn from(socket: SocketAddr) -> Self {
+        Self { target: Target::Socket(socket), channel: None }
+    }
+}
+
+impl FromStr for Address {
+    type Err = AddressError;
+
+    fn from_str(text: &str) -> Result<Self, AddressError> {
+        let invalid = |reason| AddressError { text: text.to_owned(), reason };
+        if text.contains("://") {
+            return Err(invalid("it is a URL"));
+        }
+        let (target, channel) = text.split_once('/').map_or((text, None), |(target, name)| (target, Some(name.into())));
+        if let Ok(socket) = target.parse() {
+            return Ok(Self { target: Target::Socket(socket), channel });
+        }
+        let (name, port) = target.rsplit_once(':').ok_or_else(|| invalid("it has no port"))?;
+        let port = port.parse().map_err(|_| invalid("the port is not a number from 0 to 65535"))?;
+        // The standard library accepts an IPv6 address without brackets, so configuration files may contain one.
+        if let Ok(ip) = name.parse() {
+            return Ok(Self { target: Target::Socket(SocketAddr::new(ip, port)), channel });
+        }
+        if name.is_empty() {
+            return Err(invalid("it has no host"));
+        }
+        if name.len() > MAX_NAME || !name.chars().all(|c| c.is_alphanumeric() || "-._:%".contains(c)) {
+            return Err(invalid("the host is malformed"));
+        }
+        Ok(Self { target: Target::Name(name.into(), port), channel })
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.target {
+            Target::Socket(socket) => write!(f, "{socket}")?,
+            Target::Name(name, port) => write!(f, "{name}:{port}")?,
+        }
+        self.channel.as_ref().map_or(Ok(()), |channel| write!(f, "/{channel}"))
+    }
+}
+
+impl fmt::Debug for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self}")
+    }
+}
+
+impl Serialize for Address {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Address {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}

@@ -1,0 +1,204 @@
+//! Several services on one port.
+//!
+//! A connection begins with a header: the magic bytes, the length of a channel's name in one byte, and the name. The
+//! rest of the connection belongs to that channel's listener, which does its own authentication and encryption.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::mpsc::{channel, Receiver, Sender};
+use tokio::task::{AbortHandle, JoinSet};
+
+use super::pending::{HandshakeStage, PendingHandshakes};
+use super::{Listener, ListenerKind, Members, Stream, Warnings};
+use crate::host::{self, sleep, timeout};
+
+const MAGIC: [u8; 4] = *b"MPCH";
+
+/// The time that a new connection has to name its channel and to find room in the channel's backlog.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The number of connections that may wait for one channel's listener to accept them.
+const BACKLOG: usize = 128;
+
+/// The delay before the port is tried again after `accept` has failed.
+const ACCEPT_RETRY: Duration = Duration::from_millis(20);
+
+type Incoming = (Stream, SocketAddr);
+
+/// A demultiplexer that divides one port into named channels. Peers connect with
+/// [`Address::channel`](super::Address::channel).
+///
+/// A connection is closed if it does not name an open channel within five seconds. The connections that have yet to
+/// name one have the same limits as mailbox handshakes, and the peers of mailboxes on any channel have reserved slots.
+/// The port closes when all clones of this value and all of its listeners have been dropped.
+///
+/// # Examples
+/// ```
+/// use mpcal_runtime::host::{Address, Channels, Listener};
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> std::io::Result<()> {
+/// let port = Listener::bind(([127, 0, 0, 1], 0).into()).await?;
+/// let address = Address::from(port.local_addr()?);
+/// let heartbeats = Channels::new(port).listener("heartbeats");
+/// let _client = address.channel("heartbeats").connect().await?;
+/// let _server = heartbeats.accept().await?;
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Channels(Arc<Port>);
+
+struct Port {
+    table: Arc<ChannelTable>,
+    address: Option<SocketAddr>,
+    task: AbortHandle,
+}
+
+impl Drop for Port {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+#[derive(Default)]
+struct ChannelTable {
+    backlogs: Mutex<BTreeMap<Vec<u8>, Backlog>>,
+    members: Mutex<Vec<Weak<Members>>>,
+    warnings: Warnings,
+}
+
+/// The queue of one channel's connections. It closes when the channel's last listener is dropped.
+struct Backlog {
+    sender: Sender<Incoming>,
+    receiver: Weak<tokio::sync::Mutex<Receiver<Incoming>>>,
+}
+
+impl Channels {
+    /// Starts a task that accepts connections from `listener` and hands each to its channel.
+    ///
+    /// # Panics
+    /// Panics if called outside a tokio runtime.
+    #[must_use]
+    pub fn new(listener: impl Into<Listener>) -> Self {
+        let (listener, table) = (listener.into(), Arc::<ChannelTable>::default());
+        let address = listener.local_addr().ok();
+        let task = host::spawn(table.clone().serve(listener));
+        Self(Arc::new(Port { table, address, task }))
+    }
+
+    /// Opens the channel `name` and returns its listener. Listeners for the same name share the channel's connections.
+    #[must_use]
+    pub fn listener(&self, name: &str) -> Listener {
+        let mut backlogs = self.0.table.backlogs.lock();
+        let open = backlogs.get(name.as_bytes()).and_then(|backlog| backlog.receiver.upgrade());
+        let receiver = open.unwrap_or_else(|| {
+            let (sender, receiver) = channel(BACKLOG);
+            let receiver = Arc::new(tokio::sync::Mutex::new(receiver));
+            backlogs.insert(name.into(), Backlog { sender, receiver: Arc::downgrade(&receiver) });
+            receiver
+        });
+        Listener(ListenerKind::Channel(ChannelListener { port: self.0.clone(), receiver }))
+    }
+}
+
+impl std::fmt::Debug for Channels {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Channels").field("address", &self.0.address).finish_non_exhaustive()
+    }
+}
+
+impl ChannelTable {
+    async fn serve(self: Arc<Self>, listener: Listener) {
+        let (mut pending, mut tasks) = (PendingHandshakes::default(), JoinSet::new());
+        loop {
+            let (stream, from) = match listener.accept().await {
+                Ok(accepted) => accepted,
+                Err(error) => {
+                    self.warnings.cannot_accept(&listener, &error);
+                    sleep(ACCEPT_RETRY).await;
+                    continue;
+                }
+            };
+            while tasks.try_join_next().is_some() {}
+            let is_member = self.members.lock().iter().filter_map(Weak::upgrade).any(|m| m.recognizes(from.ip()));
+            let (this, stage) = (self.clone(), HandshakeStage::default());
+            let reached = stage.clone();
+            let task = tasks.spawn(host::task(async move {
+                let routed = timeout(HEADER_TIMEOUT, this.route(stream, from, &reached)).await;
+                match routed.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+                    Ok(()) => {}
+                    Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                        this.warnings.warn("connection", &from.ip(), is_member, &error);
+                    }
+                    Err(error) => tracing::debug!(%from, %error, "inbound connection reached no channel"),
+                }
+            }));
+            pending.add(from.ip(), is_member, stage, task);
+        }
+    }
+
+    /// Reads a connection's header, and appends the connection to its channel's backlog.
+    async fn route(&self, mut stream: Stream, from: SocketAddr, stage: &HandshakeStage) -> io::Result<()> {
+        let mut start = [0; MAGIC.len() + 1];
+        stream.read_exact(&mut start).await?;
+        let [magic @ .., length] = start;
+        if magic != MAGIC {
+            let message = "the peer named no channel, but this port is divided into channels: check its address";
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        let mut name = vec![0; length.into()];
+        stream.read_exact(&mut name).await?;
+        // This is normal while the node starts or stops, so it is not a warning.
+        let closed = || {
+            let message = format!("channel `{}` is not open", name.escape_ascii());
+            io::Error::new(io::ErrorKind::ConnectionRefused, message)
+        };
+        let sender = self.backlogs.lock().get(&name).map(|backlog| backlog.sender.clone()).ok_or_else(closed)?;
+        stage.mark_hello_received();
+        sender.send((stream, from)).await.map_err(|_| closed())
+    }
+}
+
+/// The listener of one channel.
+pub(super) struct ChannelListener {
+    port: Arc<Port>,
+    receiver: Arc<tokio::sync::Mutex<Receiver<Incoming>>>,
+}
+
+impl ChannelListener {
+    pub(super) async fn accept(&self) -> io::Result<Incoming> {
+        self.receiver.lock().await.recv().await.ok_or_else(|| io::ErrorKind::NotConnected.into())
+    }
+
+    pub(super) fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.port.address.ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
+    }
+
+    pub(super) fn reserve_for(&self, members: &Arc<Members>) {
+        let mut all = self.port.table.members.lock();
+        all.retain(|members| members.strong_count() > 0);
+        all.push(Arc::downgrade(members));
+    }
+}
+
+/// Returns the header that selects the channel `name`.
+pub(super) fn header(name: &str) -> io::Result<Vec<u8>> {
+    let length = u8::try_from(name.len()).map_err(|_| {
+        let message = format!("the channel name `{name}` is longer than 255 bytes: choose a shorter one");
+        io::Error::new(io::ErrorKind::InvalidInput, message)
+    })?;
+    Ok([&MAGIC[..], &[length], name.as_bytes()].concat())
+}
+
+/// Sends a channel's header on a new connection.
+pub(super) async fn select(stream: &mut Stream, header: &[u8]) -> io::Result<()> {
+    stream.write_all(header).await?;
+    stream.flush().await
+}

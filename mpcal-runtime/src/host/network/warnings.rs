@@ -1,0 +1,107 @@
+//! Rate-limited warnings about connections.
+//!
+//! A fault that persists is logged again every minute. Strangers share one allowance, so that they cannot fill the
+//! disk, and each member has its own, so that no other peer can silence it.
+
+use std::fmt::Display;
+use std::io::{self, Write};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::Listener;
+use crate::host::now;
+
+/// The time for which a logged warning is not repeated.
+const PERIOD: Duration = Duration::from_secs(60);
+
+/// The number of different warnings per period about one peer, and the number of strangers with the same warning.
+const ALIKE: usize = 8;
+
+/// The number of warnings per period about all strangers together.
+const STRANGERS: usize = 64;
+
+/// The warnings that were logged in the last period.
+#[derive(Default)]
+pub(crate) struct Warnings(Mutex<Vec<Warning>>);
+
+struct Warning {
+    peer: String,
+    is_member: bool,
+    reason: String,
+    at: Instant,
+}
+
+impl Warnings {
+    /// Logs that a connection with `peer` has failed, unless a rate limit applies.
+    pub(crate) fn warn(&self, subject: &str, peer: &dyn Display, is_member: bool, error: &io::Error) {
+        if self.admit(Warning { peer: peer.to_string(), is_member, reason: error.to_string(), at: now() }) {
+            log(&format!("{subject} with {peer} failed: {error}"));
+        }
+    }
+
+    /// Logs that `listener` cannot accept a connection, at most once per period.
+    pub(crate) fn cannot_accept(&self, listener: &Listener, error: &io::Error) {
+        let address = listener.local_addr().map_or_else(|_| "a port".to_owned(), |address| address.to_string());
+        let reason = format!("cannot accept a connection on {address} and will retry: {error}");
+        if self.admit(Warning { peer: String::new(), is_member: true, reason: reason.clone(), at: now() }) {
+            log(&format!("{reason}: check the open file limit"));
+        }
+    }
+
+    /// Returns `true`, and records the warning, if it is to be logged.
+    fn admit(&self, new: Warning) -> bool {
+        let mut recent = self.0.lock();
+        recent.retain(|old| new.at.saturating_duration_since(old.at) < PERIOD);
+        let same_peer = || recent.iter().filter(|old| old.peer == new.peer);
+        let strangers = || recent.iter().filter(|old| !old.is_member);
+        let is_repeated = same_peer().any(|old| old.reason == new.reason) || same_peer().count() >= ALIKE;
+        let is_flood =
+            strangers().count() >= STRANGERS || strangers().filter(|old| old.reason == new.reason).count() >= ALIKE;
+        let is_admitted = !is_repeated && (new.is_member || !is_flood);
+        if is_admitted {
+            recent.push(new);
+        }
+        is_admitted
+    }
+}
+
+/// Logs a warning that the operator has to act on. It goes to standard error if no `tracing` subscriber is installed.
+pub(crate) fn log(message: &str) {
+    if tracing::dispatcher::has_been_set() {
+        tracing::warn!("{message}");
+    } else {
+        // Standard error may be closed, which must not cause a panic.
+        let _ = writeln!(io::stderr(), "{message}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn warning(peer: impl Display, is_member: bool, reason: impl Display, at: Instant) -> Warning {
+        Warning { peer: peer.to_string(), is_member, reason: reason.to_string(), at }
+    }
+
+    #[test]
+    fn a_repeated_warning_silences_no_other_and_returns_after_a_period() {
+        let (warnings, start) = (Warnings::default(), now());
+        assert_eq!((0..1000).filter(|_| warnings.admit(warning("a", true, "expired", start))).count(), 1);
+        assert!(warnings.admit(warning("a", true, "wrong secret", start)));
+        assert!(warnings.admit(warning("b", true, "expired", start)));
+        assert!(warnings.admit(warning("a", true, "expired", start + PERIOD)));
+    }
+
+    #[test]
+    fn strangers_are_bounded_and_silence_no_member() {
+        let (warnings, start) = (Warnings::default(), now());
+        assert_eq!((0..1000).filter(|n| warnings.admit(warning(n, false, "garbage", start))).count(), ALIKE);
+        assert!(warnings.admit(warning("x", false, "wrong secret", start)));
+        (0..1000).for_each(|n| _ = warnings.admit(warning(n, false, n, start)));
+        assert_eq!(warnings.0.lock().len(), STRANGERS);
+        assert!(warnings.admit(warning("a", true, "garbage", start)));
+        assert!(warnings.admit(warning("y", false, "garbage", start + PERIOD)));
+    }
+}

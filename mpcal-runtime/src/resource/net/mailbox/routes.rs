@@ -1,0 +1,234 @@
+//! The outboxes of a set of mailboxes, and the task that keeps their links in step with the address book.
+//!
+//! An outbox outlives its entry in the address book. The receiver remembers the last sequence number that it has seen,
+//! and would take the messages of a new outbox for duplicates.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::{Arc, Weak};
+
+use parking_lot::{Mutex, RwLock};
+use tokio::task::JoinSet;
+
+use super::endpoint::Endpoint;
+use super::link::Link;
+use super::notify::MailboxNotify;
+use super::outbox::{Outbox, Peer};
+use super::persistence::MailboxWal;
+use super::{wire, Delivery, MailboxConfig, Message};
+use crate::base::error::{Abort, Error, StepResult};
+use crate::host::{self, Address};
+use crate::resource::local::shared::Shared;
+use crate::resource::net::peers::Peers;
+use crate::txn::section::Section;
+use crate::value::{Data, EvalError};
+use crate::wal::FlushBarrier;
+
+pub(super) type Tasks = Mutex<JoinSet<()>>;
+
+/// The table of outboxes, by the index of the remote mailbox.
+pub(super) struct Routes<K: Data, M> {
+    peers: Peers<K>,
+    local: BTreeSet<K>,
+    log: Option<MailboxWal>,
+    table: RwLock<BTreeMap<K, Route<M>>>,
+    /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
+    version: Shared<i64>,
+}
+
+enum Route<M> {
+    Listed(Arc<Outbox<M>>),
+    /// The outbox of a mailbox that has left the address book.
+    Removed(Arc<Outbox<M>>),
+    /// The reason why the outbox could not be recovered from the log.
+    Failed(String),
+}
+
+impl<M> Route<M> {
+    fn outbox(&self) -> Option<&Arc<Outbox<M>>> {
+        match self {
+            Self::Listed(outbox) | Self::Removed(outbox) => Some(outbox),
+            Self::Failed(_) => None,
+        }
+    }
+}
+
+impl<K: Data, M: Message> Routes<K, M> {
+    pub(super) fn new(peers: Peers<K>, local: BTreeSet<K>, log: Option<MailboxWal>) -> Self {
+        Self { peers, local, log, table: RwLock::default(), version: Shared::new(0) }
+    }
+
+    pub(super) fn log(&self) -> Option<&MailboxWal> {
+        self.log.as_ref()
+    }
+
+    /// Returns the outbox to which `section` writes messages for `index`, or `None` if they are to be dropped.
+    pub(super) fn outbox(
+        &self,
+        section: &mut Section,
+        index: &K,
+        delivery: Delivery,
+    ) -> StepResult<Option<Arc<Outbox<M>>>> {
+        if let Some(Route::Listed(outbox)) = self.table.read().get(index) {
+            return Ok(Some(outbox.clone()));
+        }
+        // Read the version before the table, so that the section cannot miss its wake-up.
+        self.version.get(section);
+        let is_listed = self.peers.get(index).is_some();
+        match self.table.read().get(index) {
+            Some(Route::Removed(_)) if !is_listed && !delivery.is_reliable() => Ok(None),
+            Some(Route::Listed(outbox) | Route::Removed(outbox)) => Ok(Some(outbox.clone())),
+            Some(Route::Failed(reason)) => Err(Error::Resource(reason.clone()).into()),
+            None if is_listed => Err(Abort::Retry),
+            None => {
+                let message = format!("mailbox {} has no address: add it to the address book", index.to_value());
+                Err(EvalError(message).into())
+            }
+        }
+    }
+
+    /// Queues a message from outside a critical section. Returns `false` if the outbox refuses the message.
+    ///
+    /// A message to a mailbox without a route is lost, like one to an unreachable peer.
+    pub(super) fn post(&self, index: &K, message: &M, marks: &FlushBarrier) -> bool {
+        let outbox = match self.table.read().get(index) {
+            Some(Route::Listed(outbox)) => outbox.clone(),
+            Some(Route::Removed(_) | Route::Failed(_)) | None => return true,
+        };
+        outbox.post(message, marks)
+    }
+
+    /// Waits until every outbox is empty or has left the address book.
+    pub(super) async fn flushed(&self) {
+        let entry = |(index, route): (&K, &Route<M>)| Some((index.clone(), route.outbox()?.clone()));
+        let outboxes: Vec<_> = self.table.read().iter().filter_map(entry).collect();
+        for (index, outbox) in outboxes {
+            tokio::select! {
+                biased;
+                () = outbox.flushed() => {}
+                () = self.peers.removed(&index) => {}
+            }
+        }
+    }
+
+    /// Opens an outbox for each new remote mailbox in `book`. Returns the first error, after trying all of them.
+    pub(super) fn open_outboxes(&self, book: &BTreeMap<K, Address>, config: &MailboxConfig) -> io::Result<()> {
+        let mut result = Ok(());
+        for index in book.keys().filter(|index| !self.local.contains(index)) {
+            if self.table.read().contains_key(index) {
+                continue;
+            }
+            let route = self.open_outbox(index, config).map_or_else(
+                |error| {
+                    let reason = format!("cannot open the outbox for mailbox {}: {error}", index.to_value());
+                    if result.is_ok() {
+                        result = Err(error);
+                    }
+                    Route::Failed(reason)
+                },
+                Route::Listed,
+            );
+            self.table.write().insert(index.clone(), route);
+        }
+        result
+    }
+
+    fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox<M>>> {
+        // `link` replaces this notifier with that of the mailbox's node.
+        let (name, notify) = (index.to_value().to_string(), Arc::new(MailboxNotify::new(1)));
+        match &self.log {
+            None => Ok(Arc::new(Outbox::new(config, &notify, 0, name))),
+            Some(log) => log.claim::<M, _>(&format!("to {name}"), |store, recovered| {
+                Ok(Outbox::with_store(config, &notify, 0, name.clone(), Some(store), recovered))
+            }),
+        }
+    }
+
+    /// Groups the outboxes of the mailboxes in `book` by address.
+    fn nodes(&self, book: &BTreeMap<K, Address>) -> BTreeMap<Address, Vec<Destination<M>>> {
+        let (table, mut nodes) = (self.table.read(), BTreeMap::<_, Vec<_>>::new());
+        for (index, address) in book {
+            if let Some(outbox) = table.get(index).and_then(Route::outbox) {
+                nodes.entry(address.clone()).or_default().push((wire::encode(index), outbox.clone()));
+            }
+        }
+        nodes
+    }
+
+    /// Starts a link to each address in `book` that has none.
+    pub(super) fn link(&self, book: &BTreeMap<K, Address>, endpoint: &Arc<Endpoint<M>>, tasks: &Tasks) {
+        let mut nodes = self.nodes(book);
+        endpoint.members.set(nodes.keys().cloned());
+        endpoint.links.lock().iter().for_each(|link| _ = nodes.remove(&link.peer.address));
+        for (address, outboxes) in nodes {
+            let notify = Arc::new(MailboxNotify::new(outboxes.len()));
+            (0u32..).zip(&outboxes).for_each(|(position, (_, outbox))| outbox.attach(&notify, position));
+            let link = Arc::new(Link::new(Peer { address, outboxes, notify, send_lock: Arc::default() }));
+            endpoint.links.lock().push(link.clone());
+            tasks.lock().spawn(host::task(endpoint.clone().connect(link)));
+        }
+    }
+
+    /// Closes the links that `book` no longer describes, and waits until none of their connections is sending.
+    async fn unlink(&self, book: &BTreeMap<K, Address>, endpoint: &Endpoint<M>) {
+        let nodes = self.nodes(book);
+        let is_current = |link: &Arc<Link<M>>| {
+            let linked = link.peer.outboxes.iter().map(|(index, _)| index);
+            nodes.get(&link.peer.address).is_some_and(|listed| listed.iter().map(|(index, _)| index).eq(linked))
+        };
+        let outdated: Vec<_> = {
+            let mut links = endpoint.links.lock();
+            let (current, outdated) = links.drain(..).partition(is_current);
+            *links = current;
+            outdated
+        };
+        for link in outdated {
+            link.close().await;
+        }
+    }
+
+    /// Records which outboxes are in `book`, and wakes the sections that wait for a new one.
+    fn publish(&self, book: &BTreeMap<K, Address>) {
+        for (index, route) in self.table.write().iter_mut() {
+            match (route.outbox().cloned(), book.contains_key(index)) {
+                (Some(outbox), true) => *route = Route::Listed(outbox),
+                (Some(outbox), false) => {
+                    outbox.connection_lost();
+                    *route = Route::Removed(outbox);
+                }
+                (None, _) => {}
+            }
+        }
+        self.version.update(|version| Some(version + 1));
+    }
+
+    /// Applies every change of the address book, starting from `book`, and keeps the members' IP addresses fresh.
+    pub(super) async fn follow(
+        self: Arc<Self>,
+        mut book: BTreeMap<K, Address>,
+        endpoint: Arc<Endpoint<M>>,
+        tasks: Weak<Tasks>,
+    ) {
+        let changes = async {
+            loop {
+                book = self.peers.changed(&book).await;
+                if let Err(error) = self.open_outboxes(&book, &endpoint.config) {
+                    tracing::error!("cannot open the outbox for a new peer: {error}");
+                }
+                self.unlink(&book, &endpoint).await;
+                let Some(tasks) = tasks.upgrade() else { return };
+                while tasks.lock().try_join_next().is_some() {}
+                self.link(&book, &endpoint, &tasks);
+                self.publish(&book);
+            }
+        };
+        tokio::select! {
+            biased;
+            () = changes => {}
+            () = endpoint.members.keep_fresh() => {}
+        }
+    }
+}
+
+/// The serialized index of a remote mailbox, and its outbox.
+type Destination<M> = (Vec<u8>, Arc<Outbox<M>>);
