@@ -3,6 +3,7 @@
 //! A failed operation stores its [`Error`] in the machine and returns the zero-sized [`Failed`], so that every result
 //! fits in two registers.
 
+mod arguments;
 mod code;
 mod functions;
 mod layout;
@@ -131,6 +132,9 @@ pub(crate) struct Machine {
     error: Option<Error>,
     /// The errors of the arguments that could not be evaluated, by the index of the local that is their parameter.
     deferred: HashMap<u32, Error>,
+    /// The values of the thunks that the running evaluation has forced.
+    forced_thunks: HashMap<ValueId, LazyCell>,
+    thunk_count: usize,
 }
 
 fn stack_address() -> usize {
@@ -174,6 +178,8 @@ impl Machine {
             stack_base: 0,
             error: None,
             deferred: HashMap::default(),
+            forced_thunks: HashMap::default(),
+            thunk_count: 0,
         };
         machine.add_update_closure();
         machine
@@ -183,6 +189,9 @@ impl Machine {
     #[inline]
     pub(crate) fn enter<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Result<T, Error> {
         (self.stack_base, self.noticed, self.withheld) = (stack_address(), None, 0);
+        if !self.forced_thunks.is_empty() {
+            self.forced_thunks.clear();
+        }
         work(self).map_err(|failed| {
             self.stack.clear();
             self.take_error(failed)
@@ -261,31 +270,6 @@ impl Machine {
                 }
             },
         }
-    }
-
-    /// Evaluates the argument for the parameter `local`. If that fails, the result is [`ValueId::NONE`], and the error
-    /// is raised only when the parameter is used.
-    #[inline]
-    pub(crate) fn argument(&mut self, code: &Code, local: u32) -> Eval {
-        Ok(self.catch(|m| code.run(m))?.unwrap_or_else(|error| {
-            self.deferred.insert(local, error);
-            ValueId::NONE
-        }))
-    }
-
-    /// Assigns a local. An error is raised only when the local is used.
-    #[inline]
-    pub(crate) fn bind_or_defer(&mut self, local: u32, value: Result<ValueId, Error>) {
-        self.locals[local as usize] = value.unwrap_or_else(|error| {
-            self.deferred.insert(local, error);
-            ValueId::NONE
-        });
-    }
-
-    #[cold]
-    fn raise_deferred(&mut self, local: u32) -> Failed {
-        let error = self.deferred.get(&local).cloned();
-        self.raise(error.unwrap_or_else(|| Error::new("an argument has no value", None)))
     }
 
     /// Counts one unit of work, and fails if a limit has been reached. Every loop and recursion must call this.

@@ -144,8 +144,8 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    /// Compiles the body of a filter or function, and returns it with its index in [`Machine::closures`].
-    fn closure(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Arc<Closure>, usize) {
+    /// Compiles the body of a filter, a function or a thunk, and returns it with its index in [`Machine::closures`].
+    pub(super) fn closure(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Arc<Closure>, usize) {
         let ((pattern, code, mut facts), frame) = self.framed(|own| {
             let (pattern, scope) = own.argument_pattern(binders, t.scope);
             let body = Scoped { term: body, scope };

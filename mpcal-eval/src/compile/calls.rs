@@ -1,9 +1,10 @@
 //! Uses of names: local names, inlined calls, and calls of subroutines.
 //!
 //! A recursive or large operator becomes a *subroutine*, which is compiled once and has its own memo table. Its value
-//! arguments are evaluated before the call, but an error in one is raised only if the parameter is used. Operator
-//! arguments are part of the code, so there is one subroutine for each combination of them.
+//! arguments are evaluated before the call, unless that takes too long. Operator arguments are part of the code, so
+//! there is one subroutine for each combination of them.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use foldhash::HashMap;
@@ -205,14 +206,42 @@ impl<'s> Compiler<'s> {
         Some(subroutine)
     }
 
-    fn evaluated_arguments(&mut self, plan: &CallPlan<'s>) -> Vec<Code> {
-        let has_enabled = self.analysis.term(self.spec, plan.callee.body.term).summary.has_enabled;
-        let compile = |(argument, _): &(Scoped<'s>, bool)| match self.value(*argument) {
-            // A place refers to a side of the step, and `ENABLED` changes the meaning of the sides.
-            code if has_enabled => Code::new(move |m| code.forced(m)),
-            code => code,
+    /// Compiles the arguments that are not passed by name. `allows_thunks` must be `false` if the callee assigns variables.
+    fn evaluated_arguments(&mut self, plan: &CallPlan<'s>, allows_thunks: bool) -> Vec<Code> {
+        let body = plan.callee.body.term;
+        let has_enabled = self.analysis.term(self.spec, body).summary.has_enabled;
+        let compile = |((argument, _), parameter): (&(Scoped<'s>, bool), &LocalId)| {
+            let summary = self.summary(*argument);
+            // A local may hold a thunk.
+            let may_be_slow = (summary.has_loop || summary.has_locals) && !summary.is_impure && !summary.has_prime;
+            if has_enabled {
+                // A place refers to a side of the step, and `ENABLED` changes the meaning of the sides.
+                let code = self.value(*argument);
+                Code::new(move |m| code.forced(m))
+            } else if allows_thunks && may_be_slow && !self.analysis.is_strict(self.spec, body, *parameter, 0) {
+                self.optimistic(*argument)
+            } else {
+                self.value(*argument)
+            }
         };
-        plan.arguments.iter().filter(|(_, is_by_name)| !is_by_name).map(compile).collect()
+        let arguments = plan.arguments.iter().zip(&*plan.callee.parameters);
+        arguments.filter(|((_, is_by_name), _)| !is_by_name).map(compile).collect()
+    }
+
+    /// Compiles an argument that is passed as a thunk once one of its evaluations has been abandoned.
+    fn optimistic(&mut self, argument: Scoped<'s>) -> Code {
+        let reads_state = self.level(argument) > Level::Constant;
+        let (closure, index) = self.closure(argument, &[], argument.term);
+        let is_slow = AtomicBool::new(false);
+        Code::new(move |m| {
+            if !is_slow.load(Ordering::Relaxed) {
+                if let Some(value) = m.speculate(&closure.body)? {
+                    return Ok(value);
+                }
+                is_slow.store(true, Ordering::Relaxed);
+            }
+            Ok(m.thunk(index, reads_state))
+        })
     }
 
     fn call_subroutine(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term]) -> Code {
@@ -228,7 +257,7 @@ impl<'s> Compiler<'s> {
         let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, compile)) else {
             return too_deep(t);
         };
-        let arguments = self.evaluated_arguments(&plan);
+        let arguments = self.evaluated_arguments(&plan, true);
         Code::at(t.term.location, move |m| subroutine.call(m, &arguments, |m, body| body.run(m)))
     }
 
@@ -300,7 +329,7 @@ impl<'s> Compiler<'s> {
         else {
             return Action::Test(too_deep(t));
         };
-        let arguments = self.evaluated_arguments(&plan);
+        let arguments = self.evaluated_arguments(&plan, false);
         Action::branch(t.term.location, move |m, next| {
             // The rest of the action belongs to the caller, so it runs with the caller's locals.
             let frame = &subroutine.body(m)?.1;

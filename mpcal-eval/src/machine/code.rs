@@ -44,7 +44,7 @@ impl Code {
             Self::Function(function) => function(m),
             Self::Constant(value) => Ok(*value),
             Self::Local(local) => match m.locals[*local as usize] {
-                ValueId::NONE => Err(m.raise_deferred(*local)),
+                value if value.is_lazy() => m.lazy_local(*local, value),
                 value => Ok(value),
             },
             Self::Variable(variable) => m.variable(*variable as usize),
@@ -154,7 +154,7 @@ impl Operator {
     }
 }
 
-/// The body of a set filter or function constructor. A symbolic value can run it after its scope has been left.
+/// The body of a set filter, a function constructor or a thunk. A symbolic value can run it after its scope has been left.
 pub(crate) struct Closure {
     pub(crate) pattern: Pattern,
     pub(crate) body: Code,

@@ -143,7 +143,7 @@ impl Machine {
                 Ok(self.contains(item(self, 0), element)?
                     && self.call_closure(set, element).and_then(|holds| self.as_boolean(holds))?)
             }
-            Symbolic::Function | Symbolic::Unsplit => Err(self.mismatch("a set", set)),
+            Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => Err(self.mismatch("a set", set)),
         }
     }
 

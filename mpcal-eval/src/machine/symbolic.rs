@@ -86,7 +86,7 @@ impl Machine {
             Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe | Symbolic::Sequences => {
                 Size::Infinite
             }
-            Symbolic::Function | Symbolic::Unsplit => Size::Infinite,
+            Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => Size::Infinite,
         }
     }
 

@@ -49,11 +49,14 @@ pub(crate) enum Symbolic {
     Filter,
     /// `[x \in S |-> e]`, with the same items as a filter.
     Function,
+    /// An argument that has not been evaluated, with the items of a filter and a serial number in place of the set. Only
+    /// a local holds one, and reading the local forces it.
+    Thunk,
     /// The content of the slots of a split variable whose value does not fit the layout: the layout node, and the value.
     Unsplit,
 }
 
-const FORMS: [Symbolic; 15] = {
+const FORMS: [Symbolic; 16] = {
     use Symbolic::*;
     [
         Interval,
@@ -70,6 +73,7 @@ const FORMS: [Symbolic; 15] = {
         Difference,
         Filter,
         Function,
+        Thunk,
         Unsplit,
     ]
 };

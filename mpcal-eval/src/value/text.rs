@@ -111,6 +111,7 @@ impl Store {
             Symbolic::Difference => (["(", " \\ ", ")"], items),
             Symbolic::Filter => (["{x \\in ", "", " : …}"], &items[..1]),
             Symbolic::Function => (["[x \\in ", "", " |-> …]"], &items[..1]),
+            Symbolic::Thunk => (["…", "", ""], &items[..0]),
             Symbolic::Unsplit => (["", "", ""], &items[1..]),
         };
         self.write_list(out, marks, items, limit);

@@ -266,6 +266,12 @@ fn each_form_of_input_is_checked_or_rejected() {
         ("RECURSIVE R(_)\nR(n) == <>R(n + 1)\nP == R(x)", "PROPERTY P", 1, "its recursion does not end"),
         ("P == <>(x = 2)\nC == x < 2", "SPECIFICATION Spec\nPROPERTY P\nCONSTRAINT C", 0, "checked: P"),
         ("P == ENABLED (x' = 1)", "SPECIFICATION Spec\nINVARIANT P", 0, "checked: P"),
+        (
+            "RECURSIVE R(_, _)\nR(n, a) == n = 0 \\/ R(n - 1, a)\nRECURSIVE D(_)\nD(n) == D(n + 1)\nP == R(x, D(x))",
+            "INVARIANT P",
+            0,
+            "checked: P",
+        ),
         ("P == x' = 1", "SPECIFICATION Spec\nINVARIANT P", 1, "is not a state predicate"),
         ("P == stack = <<>>", "SPECIFICATION Spec\nINVARIANT P", 1, "`stack` is not defined"),
         ("P(a) == a", "SPECIFICATION Spec\nINVARIANT P", 1, "no operator `P` without parameters is defined"),
