@@ -25,7 +25,7 @@ pub(crate) enum Step {
     /// Check that the command compiles as users install it, that build scripts' dependencies compile without it, and
     /// that the crates can be packaged
     Light,
-    /// Check that the public API of b166118 is unchanged, and that its examples compile
+    /// Check that the public API of b166118 is unchanged
     Compat,
 }
 
@@ -49,11 +49,11 @@ impl Step {
         match self {
             Self::Format => run(&mut cargo("fmt --all --check")),
             Self::Lints => lints(),
-            Self::Docs => crate::compat::check_docs(),
+            Self::Docs => crate::compat::rustdoc::current(cargo("")).map(drop),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite { require_tlc: true, lint: false }.run(),
             Self::Light => light(),
-            Self::Compat => crate::compat::check(),
+            Self::Compat => crate::compat::check_api(cargo("")),
         }
     }
 }

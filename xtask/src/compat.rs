@@ -1,6 +1,7 @@
 //! Checks that programs written against earlier releases still compile and run. See `tests/compat/README.md`.
 
 mod api;
+pub(crate) mod rustdoc;
 mod signature;
 
 use std::collections::BTreeSet;
@@ -26,14 +27,9 @@ const GENERALIZED: [(&str, &str); 1] = [(
     "mpcal_check::simulation::Simulation::invariants_of function(self: &mut Self, &impl Invariants + ?Sized) -> &mut Self",
 )];
 
-/// Runs the `compat` step of CI: checks the public API, and compiles the frozen examples of the baseline.
-pub(crate) fn check() -> Result<()> {
-    check_api()?;
-    run(frozen_workspace(BASELINE)?.args(["check", "--workspace", "--all-targets"]))
-}
-
-/// Compiles and runs the examples of the oldest release against the current crates.
+/// Compiles the frozen examples with their own manifests and tests, and runs those of the oldest release.
 pub(crate) fn run_examples() -> Result<()> {
+    run(frozen_workspace(BASELINE)?.args(["check", "--workspace", "--all-targets"]))?;
     run(frozen_workspace(FIRST)?.args(["check", "--workspace"]))?;
     for example in ["dqueue", "locksvc", "proxy"] {
         // Each example checks its own result, and fails if that is wrong.
@@ -42,12 +38,14 @@ pub(crate) fn run_examples() -> Result<()> {
     Ok(())
 }
 
-/// Returns `Err` if an item of the frozen API listing is missing from the current crates or has a different signature.
-pub(crate) fn check_api() -> Result<()> {
+/// Returns `Err` if rustdoc has a warning, or if an item of the frozen API listing is missing or has another signature.
+///
+/// `cargo` is a cargo command without arguments. With the environment of the last test run, it builds nothing.
+pub(crate) fn check_api(cargo: Command) -> Result<()> {
     let file = frozen(BASELINE).join("api.txt");
     let listing = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let frozen: BTreeSet<String> = listing.lines().map(str::to_owned).collect();
-    let mut current = list(root(), &frozen)?;
+    let mut current = list(root(), rustdoc::current(cargo)?, &frozen)?;
     for (released, generalized) in GENERALIZED {
         if current.contains(generalized) {
             current.insert(released.to_owned());
@@ -64,15 +62,11 @@ pub(crate) fn check_api() -> Result<()> {
     Ok(())
 }
 
-/// Documents the libraries, and returns `Err` if rustdoc has a warning. [`check_api`] reuses the output.
-pub(crate) fn check_docs() -> Result<()> {
-    document(root()).map(drop)
-}
-
 /// Prints the public items of the working tree, or of a commit.
 pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     let sources = commit.map_or_else(|| Ok(root().to_owned()), export)?;
-    list(&sources, &BTreeSet::new())?.iter().for_each(|line| println!("{line}"));
+    let files = if commit.is_some() { rustdoc::exported(&sources) } else { rustdoc::current(cargo("")) }?;
+    list(&sources, files, &BTreeSet::new())?.iter().for_each(|line| println!("{line}"));
     Ok(())
 }
 
@@ -82,11 +76,11 @@ pub(crate) fn semver() -> Result<()> {
     ensure!(installed, "cargo-semver-checks is missing: run `cargo install --locked cargo-semver-checks`");
     let copies = target().join("baseline");
     fs::create_dir_all(&copies)?;
-    for (name, file) in document(&export(BASELINE)?)? {
+    for (name, file) in rustdoc::exported(&export(BASELINE)?)? {
         fs::copy(file, copies.join(name).with_extension("json"))?;
     }
     let mut failed = Vec::new();
-    for (name, file) in document(root())? {
+    for (name, file) in rustdoc::current(cargo(""))? {
         let baseline = copies.join(&name).with_extension("json");
         if !baseline.exists() {
             continue;
@@ -131,8 +125,7 @@ pub(crate) fn cargo_in(workspace: &Path) -> Command {
     for krate in repository::OPTIMIZED {
         cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
-    // Rustdoc's JSON output is unstable, and some build scripts run again whenever `RUSTC_BOOTSTRAP` changes.
-    cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_PROFILE_DEV_DEBUG", "0"), ("CARGO_PROFILE_DEV_LTO", "off")]);
+    cargo.envs([("CARGO_PROFILE_DEV_DEBUG", "0"), ("CARGO_PROFILE_DEV_LTO", "off")]);
     cargo.current_dir(workspace).env("CARGO_TARGET_DIR", target()).env("CARGO_INCREMENTAL", "0");
     cargo
 }
@@ -156,33 +149,15 @@ fn export(commit: &str) -> Result<PathBuf> {
     Ok(sources)
 }
 
-/// Writes rustdoc's JSON for the libraries of a workspace. Returns each crate's name and file.
-fn document(workspace: &Path) -> Result<Vec<(String, PathBuf)>> {
-    let mut names = repository::published()?;
-    names.retain(|name| workspace.join(name).is_dir());
-    let mut doc = cargo_in(workspace);
-    // Cargo cannot tell the crates of an exported commit from the current ones, so they must not share a directory.
-    let output = if workspace == root() { target() } else { workspace.join("target") };
-    doc.env("CARGO_TARGET_DIR", &output);
-    doc.args(["doc", "--lib", "--no-deps", "--all-features"])
-        .args(names.iter().map(|name| format!("--package={name}")));
-    let lints = if workspace == root() { "-D warnings" } else { "--cap-lints=allow" };
-    let flags =
-        format!("-Zunstable-options --output-format=json --document-private-items --document-hidden-items {lints}");
-    ensure!(doc.env("RUSTDOCFLAGS", flags).status()?.success(), "cannot document {}", workspace.display());
-    let file = |name: &str| output.join("doc").join(name.replace('-', "_")).with_extension("json");
-    Ok(names.into_iter().map(|name| (name.clone(), file(&name))).collect())
-}
-
 /// Returns a line for each public item and each feature of a workspace's libraries.
-fn list(workspace: &Path, frozen: &BTreeSet<String>) -> Result<BTreeSet<String>> {
+fn list(workspace: &Path, files: rustdoc::Files, frozen: &BTreeSet<String>) -> Result<BTreeSet<String>> {
     let (mut lines, mut crates) = (BTreeSet::new(), Vec::new());
-    for (name, file) in document(workspace)? {
+    for (name, file) in files {
         let json: Value = serde_json::from_slice(&fs::read(&file)?).with_context(|| file.display().to_string())?;
         crates.push(json);
-        let manifest: toml::Table = fs::read_to_string(workspace.join(&name).join("Cargo.toml"))?.parse()?;
-        let features = manifest.get("features").and_then(toml::Value::as_table).into_iter().flat_map(toml::Table::keys);
-        lines.extend(features.map(|feature| format!("{name}/{feature} feature")));
+        lines.extend(
+            rustdoc::features(&workspace.join(&name))?.iter().map(|feature| format!("{name}/{feature} feature")),
+        );
     }
     lines.extend(api::list(&crates, frozen));
     Ok(lines)

@@ -113,8 +113,8 @@ enum Task {
     CompareEtcd(compare_etcd::Arguments),
 }
 
-fn main() -> ExitCode {
-    let result = match Task::parse() {
+fn run(task: Task) -> anyhow::Result<()> {
+    match task {
         Task::Ci { steps } => ci::check(&steps),
         Task::Test(suite) => suite.run(),
         Task::Nightly(nightly) => nightly.run(),
@@ -124,12 +124,19 @@ fn main() -> ExitCode {
         Task::Fuzz(fuzz) => fuzz.run(),
         Task::Mutants(mutants) => mutants.run(),
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
-        Task::Api { print: None } => compat::check_api(),
+        Task::Api { print: None } => compat::check_api(repository::cargo("")),
         Task::Api { print: Some(commit) } => compat::print_api(commit.as_deref()),
         Task::Semver => compat::semver(),
         Task::Pictures { only } => pictures::redraw(&only),
         Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
+    }
+}
+
+fn main() -> ExitCode {
+    let result = match std::env::var_os(compat::rustdoc::OUTPUT) {
+        Some(output) => compat::rustdoc::stand_in(output),
+        None => run(Task::parse()),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -8,7 +8,7 @@ use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
 use crate::repository::{cargo, run};
-use crate::tools;
+use crate::{compat, tools};
 
 /// The arguments of cargo for every run of the suite. `--no-fail-fast` makes a single log show every failure.
 pub(crate) const ARGUMENTS: &str = "test --workspace --locked --no-fail-fast";
@@ -30,7 +30,7 @@ pub(crate) struct Suite {
     /// Fail if TLC is not available
     #[arg(long)]
     pub(crate) require_tlc: bool,
-    /// Compile the workspace with Clippy and fail on any warning, which is faster than running Clippy separately
+    /// Also run the steps `lints`, `docs` and `compat` of `ci`, which is faster than running them separately
     #[arg(long)]
     pub(crate) lint: bool,
 }
@@ -54,7 +54,12 @@ impl Suite {
             cargo
         };
         let lints = if self.lint { build_without_warnings(cargo(BUILD_ALL)) } else { Ok(()) };
-        let regular = run(&mut cargo(ARGUMENTS));
+        let (api, regular) = std::thread::scope(|scope| {
+            let api = scope.spawn(|| if self.lint { compat::check_api(cargo("")) } else { Ok(()) });
+            let regular = run(&mut cargo(ARGUMENTS));
+            (api.join().expect("the check of the API does not panic"), regular)
+        });
+        let lints = lints.and(api);
         let Some(jar) = &jar else { return lints.and(regular) };
         let ignored = |binary: &str, name: &str, variable: &str, value: OsString| {
             let mut test = cargo(&format!("{ARGUMENTS} --quiet --test {binary} -- --ignored --exact {name}"));
