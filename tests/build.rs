@@ -90,10 +90,10 @@ fn compile_template() {
     println!("cargo::rustc-env=MPCAL_MODEL={}/counter.rs", std::env::var("OUT_DIR").expect("cargo sets OUT_DIR"));
 }
 
-/// Compiles the examples whose states or mapping macros the tests check.
+/// Compiles the released examples whose states or mapping macros the tests check.
 fn compile_examples() {
     let compile = |name: &&str| {
-        let path = format!("../examples/{name}/{name}.tla");
+        let path = format!("compat/b166118/examples/{name}/{name}.tla");
         println!("cargo::rerun-if-changed={path}");
         let compiled = mpcal_build::Config::new().compile_file(path).unwrap();
         write(&format!("{name}.rs"), &compiled.rust);

@@ -37,6 +37,12 @@ pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
+/// Returns the directory of an example as release b166118 had it. Its model defines its own mapping macros.
+#[must_use]
+pub fn released_example(name: &str) -> PathBuf {
+    root().join("tests/compat/b166118/examples").join(name)
+}
+
 /// Returns the path of `name` in `tests/fixtures`.
 #[must_use]
 pub fn fixtures(name: &str) -> PathBuf {

@@ -1,4 +1,4 @@
-//! Tests of the model checker's Rust API on the generated code of the examples.
+//! Tests of the model checker's Rust API on the generated code of released examples.
 //!
 //! If TLC is available, the state counts are compared with its counts.
 
@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use mpcal_check::{checker, replay, Failure, Replayed, Report, Verdict, Walks};
-use mpcal_tests::{check_blessed, depth_matches_tlc, fixtures, root, sizes, Tools};
+use mpcal_tests::{check_blessed, depth_matches_tlc, fixtures, released_example, sizes, Tools};
 
 include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 
@@ -19,7 +19,7 @@ include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 fn tlc_counts(tools: &Tools, example: &str) -> (u64, u64, u64) {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let (file, config) = (format!("{example}.tla"), format!("{example}.cfg"));
-    let source = root().join("examples").join(example);
+    let source = released_example(example);
     fs::copy(source.join(&file), directory.path().join(&file)).expect("the model can be copied");
     let config_text = fs::read_to_string(source.join(&config)).expect("the configuration can be read");
     let properties = ["PROPERT", "INVARIANT"];
@@ -186,7 +186,7 @@ mod found;
 /// impossible one.
 #[test]
 fn a_counterexample_becomes_a_test() {
-    let source = root().join("examples/locksvc");
+    let source = released_example("locksvc");
     let counterexample = |text: &str, replacement: &str, config: &str| {
         let directory = mpcal_tests::copy_of_models(&source);
         let model = fs::read_to_string(source.join("locksvc.tla")).expect("the model can be read");

@@ -1,6 +1,6 @@
 //! Refinement tests of resources against the mapping macros that they implement.
 //!
-//! The resources that the examples use must pass. Resources with weaker guarantees than the macro must fail.
+//! The resources that the released examples use must pass. Resources with weaker guarantees than the macro must fail.
 
 use std::collections::BTreeMap;
 use std::future::pending;

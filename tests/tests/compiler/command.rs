@@ -449,7 +449,7 @@ mpcal_tests::test_with_tlc!(tlc_is_run_and_its_counterexample_explained);
 
 #[test]
 fn inferred_types_are_shown() {
-    let example = mpcal_tests::root().join("examples/locksvc");
+    let example = mpcal_tests::released_example("locksvc");
     let output = text(&mpcal(&example, &["types", "locksvc.tla"]));
     for line in [
         "LockServer.waiting  Seq(Int)",

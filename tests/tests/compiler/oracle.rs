@@ -37,7 +37,7 @@ fn the_interpreter_reaches_the_states_that_tlc_does() {
 /// An example whose server waits forever has reachable states, but no final state.
 #[test]
 fn the_lock_service_never_ends() {
-    let text = fs::read_to_string(mpcal_tests::root().join("examples/locksvc/locksvc.tla")).unwrap();
+    let text = fs::read_to_string(mpcal_tests::released_example("locksvc").join("locksvc.tla")).unwrap();
     let constants = HashMap::from([("NumClients".to_owned(), Value::Int(2))]);
     let explored = explore(&text, &constants, 10_000).unwrap();
     assert!(explored.ends.is_empty());
