@@ -478,6 +478,7 @@ impl Compilation {
         self.memoize(&self.resolved, |out| {
             let parsed = self.parsed.ok()?;
             let mut file = File { module: parsed.module.clone(), block: parsed.block.clone()? };
+            crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
             // Afterwards, each seam is a variable, two mapping macros and a process.
             crate::front::seam::expand(&mut file.block, &parsed.seams);
             // Afterwards, the processes have the fairness that `PlusCal options` specifies.

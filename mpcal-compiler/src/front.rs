@@ -1,15 +1,18 @@
 //! The front end: from syntax trees to a resolved and checked model.
 //!
 //! [`root`] finds the model behind the input file, [`load`] loads the modules that it needs, and [`configuration`]
-//! parses TLC's `.cfg`. Then [`seam`] and the macro expansion of `syntax` desugar the block, [`resolve`]
-//! replaces names by ids, and [`check`] enforces the static rules. `compilation.rs` runs these passes in order.
+//! parses TLC's `.cfg`. Then [`seam`] and the macro expansion of `syntax` desugar the block, [`durable`] reads
+//! its annotations, [`resolve`] replaces names by ids and imports from [`standard`], and [`check`] enforces the static
+//! rules. `compilation.rs` runs these passes in order.
 
 pub(crate) mod check;
 pub(crate) mod community;
 pub(crate) mod configuration;
+pub(crate) mod durable;
 pub(crate) mod load;
 pub(crate) mod resolve;
 pub(crate) mod root;
 pub(crate) mod seam;
 #[cfg(feature = "interpret")]
 pub(crate) mod spec;
+pub(crate) mod standard;

@@ -34,6 +34,7 @@ mod expr;
 mod expression;
 mod kinds;
 mod last_use;
+mod macro_globals;
 mod name_allocator;
 mod names;
 mod operator;
@@ -360,7 +361,7 @@ impl Emitter<'_> {
 
     /// Returns the identifier of a mapping macro's marker trait.
     fn marker_name(&self, id: MappingMacroId) -> proc_macro2::Ident {
-        names::ident(&self.names.markers[id.index()])
+        names::ident(&self.names.markers[self.model.mapping_macros[id.index()].declaration.index()])
     }
 
     /// Returns the snake-case identifier of a constant or operator.

@@ -403,6 +403,8 @@ impl<'r> EvalContext<'r> {
                 let value = self.eval(value)?;
                 self.write(*span, *parameter, indices, value)?;
             }
+            // A real run may have any number of faults.
+            Step::Assign { variable, .. } if self.is_replaying() && self.program.model.is_budget(*variable) => {}
             Step::Assign { variable, path, value, span, .. } => {
                 let value = self.eval(value)?;
                 let path = self.path(path)?;

@@ -32,10 +32,10 @@ const MAX_ALTERNATIVES: usize = 256;
 /// One possible outcome of a logged step for the global variables that it accessed through mapping macros. A step can
 /// have several outcomes, because mapping macros can be nondeterministic. [`Program::effects`] computes them.
 ///
-/// There is one entry per access through a mapping macro. An entry holds the index of the global variable, and the
-/// variable's value after the access.
+/// There is one entry per access through a mapping macro. An entry lists the global variables that the macro may have
+/// changed, each with its index and its value after the access.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Effects(Vec<Option<(u16, Value)>>);
+pub struct Effects(Vec<Vec<(u16, Value)>>);
 
 impl Effects {
     /// Returns the values that global variables have at the end of the logged step, each with the variable's index.
@@ -139,6 +139,10 @@ impl<'r> StepMatcher<'r> {
         }
         for (n, &ResolvedAccess { access, variable, ref indices, .. }) in self.plain.iter().enumerate() {
             let Some(recorded) = &access.value else { continue };
+            if before.program.model.is_assigned_by_macro(variable) && !self.mapped.is_empty() {
+                // A macro may have changed the variable at any point of the step.
+                continue;
+            }
             // Two accesses overlap if the indices of one are a prefix of the other's.
             let overlaps = |other: &ResolvedAccess<'_>| {
                 other.variable == variable && other.indices.iter().zip(indices).all(|(other, own)| other == own)
@@ -158,7 +162,8 @@ impl<'r> StepMatcher<'r> {
             }
         }
         for variable in self.variables.clone() {
-            if !self.writes(variable) && before.variable(variable) != after.variable(variable) {
+            let is_shared = before.program.model.is_assigned_by_macro(variable);
+            if !is_shared && !self.writes(variable) && before.variable(variable) != after.variable(variable) {
                 let name = before.program.model.variable(variable).name;
                 return Err(self.reject(|| format!("the model changes {name}, but no write of it was recorded")));
             }
@@ -319,7 +324,7 @@ impl Program {
                 run.reset(&globals, process);
                 run.each_path(&globals, process, |run| {
                     // A path that fails cannot be the logged one, so it is dropped.
-                    if let Ok(effect) = if is_open(&used) { Ok(None) } else { run.effect(&used) } {
+                    if let Ok(effect) = if is_open(&used) { Ok(Vec::new()) } else { run.effect(&used) } {
                         let mut effects = effects.clone();
                         effects.0.extend(used.mapping.map(|_| effect));
                         next.push((run.globals().to_vec(), effects));
@@ -389,15 +394,16 @@ impl<'r> EvalContext<'r> {
     /// Replays one logged read or write on the global variable that it accessed. If a read through a mapping macro
     /// yields a value other than the logged one, the current execution path is blocked.
     ///
-    /// Returns the variable's index and new value if the access goes through a mapping macro, and `None` otherwise.
-    fn effect(&mut self, used: &ResolvedAccess<'r>) -> Result<Option<(u16, Value)>, PathStop> {
-        let VariableLocation::Global(at) = self.program.location(used.variable) else { return Ok(None) };
+    /// If the access goes through a mapping macro, returns the index and new value of the variable and of each one that
+    /// the macro receives by `ref`.
+    fn effect(&mut self, used: &ResolvedAccess<'r>) -> Result<Vec<(u16, Value)>, PathStop> {
+        let VariableLocation::Global(_) = self.program.location(used.variable) else { return Ok(Vec::new()) };
         let ResolvedAccess { access, variable, indices, mapping } = used;
         let Some(mapping) = mapping else {
             if let (true, Some(value)) = (access.is_write, &access.value) {
                 self.assign(Span::default(), *variable, indices, value.clone())?;
             }
-            return Ok(None);
+            return Ok(Vec::new());
         };
         let recorded = access.value.clone().ok_or("the step log omits this value because it is too long")?;
         let body = &self.program.normal.mapping_macros[mapping.index()];
@@ -414,7 +420,19 @@ impl<'r> EvalContext<'r> {
                 return Err(PathStop::Blocked);
             }
         }
-        Ok(Some((at, self.variable(*variable)?.clone())))
+        let (model, mut changed) = (&self.program.model, Vec::new());
+        let refs = model.mapping_macros[mapping.index()].refs.iter().filter(|global| !model.is_budget(**global));
+        for global in refs.chain([variable]) {
+            if let VariableLocation::Global(at) = self.program.location(*global) {
+                changed.push((at, self.variable(*global)?.clone()));
+            }
+        }
+        Ok(changed)
+    }
+
+    /// Returns `true` in a mapping macro during either phase of trace validation.
+    pub(super) fn is_replaying(&self) -> bool {
+        self.mapped.is_some() && (self.matcher.is_some() || !self.step_start_values.is_empty())
     }
 
     /// Checks a finished execution path through a critical section against the reads and writes that the running system
@@ -487,9 +505,9 @@ impl<'r> EvalContext<'r> {
         let parameter = parameter.cloned().unwrap_or_else(|| "".into());
         let found = Access { parameter, is_write: written.is_some(), index, value: written.cloned() };
         let access = matcher.next(&found)?;
-        if let Some(Some((at, value))) = matcher.effects.0.get(matcher.matched_count - 1) {
-            let (at, value) = (*at, value.clone());
-            self.set_global(at, value);
+        let effects = matcher.effects;
+        for (at, value) in effects.0.get(matcher.matched_count - 1).into_iter().flatten() {
+            self.set_global(*at, value.clone());
         }
         Ok(access.value.clone())
     }

@@ -15,6 +15,7 @@ mod old_value;
 mod procedure_set;
 mod ref_mismatch;
 mod seam;
+mod standard_mapping;
 mod yield_paths;
 
 pub(crate) use impossible_label::warn_impossible_labels;
@@ -45,6 +46,7 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
     initial_order::check(model, out);
     no_self::check(model, out);
     seam::check(model, out);
+    standard_mapping::check(model, out);
     if rules.no_multiple_writes {
         multiple_writes::check(model, out);
     }

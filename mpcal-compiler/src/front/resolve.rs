@@ -7,10 +7,12 @@
 mod expr;
 mod globals;
 mod let_instance;
+mod mapping;
 mod modules;
 mod names;
 mod overrides;
 mod properties;
+mod restart;
 mod specification;
 mod stmt;
 
@@ -22,8 +24,8 @@ use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
 use crate::ir::resolved::{
-    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, MappingMacro, MappingMacroId, Model, Procedure,
-    ProcedureId, Process, Variable, VariableId, VariableKind,
+    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, Procedure, ProcedureId, Process,
+    Variable, VariableId, VariableKind,
 };
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
@@ -33,6 +35,7 @@ pub(crate) use stmt::each_expr;
 
 use globals::CapturedVariable;
 use let_instance::LetInstance;
+use mapping::Macros;
 use modules::{Env, EnvId};
 use overrides::Overrides;
 
@@ -48,6 +51,9 @@ enum ScopeEntry {
     /// The symbol `@` in an assignment such as `x[i] := @ + 1`, where it stands for the old value of `x[i]`. The number
     /// is the index of that value in [`Resolver::old_values`].
     Old(usize),
+    /// A global variable that a mapping macro reaches through an argument. It is `None` for a `ref` parameter while the
+    /// macro's declaration is resolved.
+    Shared(Option<VariableId>),
 }
 
 /// The state of name resolution, including the model under construction.
@@ -93,6 +99,7 @@ struct Resolver<'a, 'd> {
     captures: Vec<Vec<usize>>,
     scope: Vec<(Symbol, ScopeEntry)>,
     in_mapping: Option<MappingSide>,
+    macros: Macros,
     /// `true` while resolving a TLA+ operator definition, as opposed to the statements of the MPCal block.
     in_definition: bool,
     /// `true` while resolving the initializer of a global variable.
@@ -160,6 +167,7 @@ pub(crate) fn resolve(
         captures: Vec::new(),
         scope: Vec::new(),
         in_mapping: None,
+        macros: Macros::default(),
         in_definition: false,
         in_global_initial: false,
         observed: HashMap::new(),
@@ -216,7 +224,7 @@ impl<'a> Resolver<'a, '_> {
     fn block(&mut self, block: &'a Block) {
         self.check_unique(block);
         for variable in &block.variables {
-            let id = self.new_variable(&variable.name, VariableKind::Global);
+            let id = self.declare_variable(variable, VariableKind::Global);
             self.model.globals.push(id);
             self.globals.insert(variable.name.text, id);
         }
@@ -229,14 +237,11 @@ impl<'a> Resolver<'a, '_> {
         self.scope.clear();
         self.in_global_initial = false;
         self.replace_early();
-        for m in &block.mapping_macros {
-            let macro_ = self.mapping_macro(m);
-            self.model.mapping_macros.push(macro_);
-        }
+        self.mapping_macros(block);
         for (n, p) in block.procedures.iter().enumerate() {
             self.procedures.insert(p.name.text, ProcedureId(n as u32));
             let parameters = self.parameters(&p.parameters);
-            let locals = p.variables.iter().map(|v| self.new_variable(&v.name, VariableKind::Local)).collect();
+            let locals = p.variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
             let (name, span) = (p.name.text, p.name.span);
             self.model.procedures.push(Procedure { name, span, parameters, locals, body: Vec::new() });
         }
@@ -260,14 +265,14 @@ impl<'a> Resolver<'a, '_> {
         self.propagate_captures(&hidden);
         for a in &block.archetypes {
             let parameters = self.parameters(&a.parameters);
-            let locals: Vec<_> = a.variables.iter().map(|v| self.new_variable(&v.name, VariableKind::Local)).collect();
+            let locals: Vec<_> = a.variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
             self.open(&parameters, &locals);
             self.initials(&a.variables, &locals);
             let mut body = self.stmts(&a.body);
             self.reject_captures(&mut body, a.name.span);
             self.scope.clear();
             let (name, span) = (a.name.text, a.name.span);
-            self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: false });
+            self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: a.is_durable });
         }
         let archetypes: HashMap<Symbol, usize> =
             block.archetypes.iter().enumerate().map(|(n, a)| (a.name.text, n)).collect();
@@ -278,13 +283,16 @@ impl<'a> Resolver<'a, '_> {
             };
             self.model.processes.extend(process);
         }
+        self.expand_restarts(block.archetypes.len());
     }
 
     /// Reports duplicate names among the declarations of each kind, and within each archetype and procedure.
     fn check_unique(&mut self, block: &Block) {
+        let imports = block.imports.iter().flat_map(|import| &import.names);
+        let (statements, mappings): (Vec<_>, Vec<_>) = imports.partition(|name| name.text == ast::RESTART);
         let kinds: [Vec<&Name>; 5] = [
-            block.macros.iter().map(|m| &m.name).collect(),
-            block.mapping_macros.iter().map(|m| &m.name).collect(),
+            statements.into_iter().chain(block.macros.iter().map(|m| &m.name)).collect(),
+            mappings.into_iter().chain(block.mapping_macros.iter().map(|m| &m.name)).collect(),
             block.archetypes.iter().map(|a| &a.name).collect(),
             block.procedures.iter().map(|p| &p.name).collect(),
             block.variables.iter().map(|v| &v.name).collect(),
@@ -317,6 +325,12 @@ impl<'a> Resolver<'a, '_> {
         VariableId(self.model.variables.len() as u32 - 1)
     }
 
+    fn declare_variable(&mut self, variable: &ast::Variable, kind: VariableKind) -> VariableId {
+        let id = self.new_variable(&variable.name, kind);
+        self.model.variables[id.index()].is_durable = variable.is_durable;
+        id
+    }
+
     fn parameters(&mut self, list: &[ast::Parameter]) -> Vec<VariableId> {
         list.iter()
             .map(|p| self.new_variable(&p.name, p.by_ref.map_or(VariableKind::Value, VariableKind::Ref)))
@@ -343,18 +357,6 @@ impl<'a> Resolver<'a, '_> {
             ast::Initial::Value(e) => Initial::Value(self.expr(e)),
             ast::Initial::Element(e) => Initial::Element(self.expr(e)),
         }
-    }
-
-    fn mapping_macro(&mut self, m: &ast::MappingMacro) -> MappingMacro {
-        self.scope = vec![(Symbol::from("self"), ScopeEntry::SelfId)];
-        self.in_mapping = Some(MappingSide::Read);
-        let read = self.stmts(&m.read);
-        self.in_mapping = Some(MappingSide::Write);
-        let write = self.stmts(&m.write);
-        self.in_mapping = None;
-        self.scope.clear();
-        let declaration = MappingMacroId(self.model.mapping_macros.len() as u32);
-        MappingMacro { name: m.name.text, seam: m.seam, standard: None, declaration, span: m.name.span, read, write }
     }
 
     fn instance(&mut self, p: &ast::Process, i: &ast::Instance, known: &HashMap<Symbol, usize>) -> Option<Process> {
@@ -399,111 +401,11 @@ impl<'a> Resolver<'a, '_> {
         })
     }
 
-    /// Resolves a clause `mapping x via M` of an archetype instance. `mappings` has one entry per parameter of the
-    /// archetype. The entry of the parameter that receives `x` is set to the mapping macro `M`.
-    fn mapping(
-        &mut self,
-        instance: &ast::Instance,
-        mapping: &ast::Mapping,
-        parameters: &[VariableId],
-        mappings: &mut [Option<MappingMacroId>],
-    ) {
-        let position = match &mapping.target {
-            ast::MappingTarget::Position(n) => (1..=parameters.len()).contains(n).then(|| n - 1),
-            ast::MappingTarget::Name(name) => {
-                instance.arguments.iter().rposition(|a| passed(a).is_some_and(|n| n == name.text))
-            }
-        };
-        let Some(at) = position else {
-            let names: Vec<_> = instance.arguments.iter().filter_map(passed).collect();
-            let (text, span) = match &mapping.target {
-                ast::MappingTarget::Name(name) => (name.text.to_string(), name.span),
-                ast::MappingTarget::Position(n) => (format!("@{n}"), mapping.span),
-            };
-            self.out.push(
-                Diagnostic::error("unknown-name", span, format!("the instance has no argument `{text}`"))
-                    .suggest(&text, names.iter().map(|n| &**n)),
-            );
-            return;
-        };
-        let found = self.model.mapping_macros.iter().position(|m| m.name == mapping.via.text);
-        let Some(found) = found else {
-            let known: Vec<_> = self.model.mapping_macros.iter().map(|m| m.name).collect();
-            let message = format!("there is no mapping macro `{}`", mapping.via.text);
-            self.out.push(
-                Diagnostic::error("unknown-mapping-macro", mapping.via.span, message)
-                    .suggest(&mapping.via.text, known.iter().map(|n| &**n)),
-            );
-            return;
-        };
-        let parameter = self.model.variable(parameters[at]).clone();
-        match parameter.kind {
-            VariableKind::Ref(count) if count == mapping.indices => {}
-            VariableKind::Ref(count) => {
-                let message = format!("`{}` has {count} `[_]`, the mapping has {}", parameter.name, mapping.indices);
-                self.out.push(
-                    Diagnostic::error("ref-indices", mapping.span, message)
-                        .and(parameter.span, "the parameter is declared here"),
-                );
-            }
-            _ => self.out.push(
-                Diagnostic::error(
-                    "mapped-value",
-                    mapping.span,
-                    format!("`{}` is a value, not a `ref`", parameter.name),
-                )
-                .because("only a `ref` can be mapped")
-                .and(parameter.span, "the parameter is declared here")
-                .help(format!("declare it as `ref {}`", parameter.name)),
-            ),
-        }
-        if mappings[at].replace(MappingMacroId(found as u32)).is_some() {
-            self.out.push(
-                Diagnostic::error("mapped-twice", mapping.span, format!("`{}` is mapped twice", parameter.name))
-                    .help("remove one of the mappings, or name the argument by its position with `@n`"),
-            );
-        }
-    }
-
-    /// Warns if `mapping x via M` is ambiguous because `x` is passed to several `ref` parameters. The clause maps only
-    /// the last of them, so the warning appears if an earlier one has no mapping macro.
-    fn warn_ambiguous_mappings(
-        &mut self,
-        instance: &ast::Instance,
-        parameters: &[VariableId],
-        mappings: &[Option<MappingMacroId>],
-    ) {
-        for mapping in &instance.mappings {
-            let ast::MappingTarget::Name(name) = &mapping.target else { continue };
-            let mut positions = (0..parameters.len()).filter(|n| passed(&instance.arguments[*n]) == Some(name.text));
-            let Some(last) = positions.next_back() else { continue };
-            let parameter = |n: usize| self.model.variable(parameters[n]);
-            let is_unmapped = |n: &usize| mappings[*n].is_none() && matches!(parameter(*n).kind, VariableKind::Ref(_));
-            let Some(other) = positions.find(is_unmapped) else { continue };
-            let (mapped, unmapped) = (parameter(last), parameter(other));
-            let message = format!("`{}` is passed more than once, and only `{}` is mapped", name.text, mapped.name);
-            let help = format!(
-                "write `@{}` to map `{}`; to map `{}` too, add a mapping for `@{}`",
-                last + 1,
-                mapped.name,
-                unmapped.name,
-                other + 1
-            );
-            self.out.push(
-                Diagnostic::warning("ambiguous-mapping", name.span, message)
-                    .because("a name selects the last argument that it matches")
-                    .and(unmapped.span, "this parameter accesses the variable without a mapping")
-                    .help(help)
-                    .fix(name.span, format!("@{}", last + 1)),
-            );
-        }
-    }
-
     /// Resolves a plain PlusCal process, which has its own body instead of instantiating an archetype. The body becomes
     /// a generated archetype, with one `ref` parameter for each global variable that the body uses.
     fn plain_process(&mut self, p: &ast::Process, variables: &[ast::Variable], body: &[ast::Stmt]) -> Process {
         let selves = self.initial(&p.selves);
-        let locals: Vec<_> = variables.iter().map(|v| self.new_variable(&v.name, VariableKind::Local)).collect();
+        let locals: Vec<_> = variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
         let globals = self.model.globals.clone();
         self.open(&globals, &locals);
         self.initials(variables, &locals);

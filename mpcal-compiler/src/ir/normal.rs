@@ -96,7 +96,8 @@ pub enum Step {
         /// The set to choose from.
         set: Expr,
     },
-    /// A read of a `ref` parameter, which binds the result to a name.
+    /// A read of a `ref` parameter, which binds the result to a name. In a mapping macro, it reads the current value of
+    /// a global variable instead.
     Read {
         /// The name that is bound to the value read.
         bound: BoundId,
@@ -121,7 +122,8 @@ pub enum Step {
         /// The source location of the assignment.
         span: Span,
     },
-    /// An assignment to a local variable or value parameter of the archetype or procedure.
+    /// An assignment to a local variable or value parameter of the archetype or procedure. In a mapping macro, it
+    /// assigns a global variable instead.
     Assign {
         /// The variable to assign.
         variable: VariableId,

@@ -79,6 +79,8 @@ pub struct Model {
     pub is_fair: bool,
     /// `true` if a state in which all processes have terminated is a deadlock (PlusCal's `-noDoneDisjunct`).
     pub end_is_deadlock: bool,
+    /// The names that the block imports from the standard library.
+    pub imports: Vec<Symbol>,
     /// The `CONSTANT` declarations.
     pub constants: Vec<Constant>,
     /// The operators that the block uses, directly or indirectly, in order of first use. If operator `A` contains the

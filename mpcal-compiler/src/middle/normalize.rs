@@ -15,7 +15,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, Body, End, Jump, MappingBody, Normal, Section, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprKind, Label, Model, PathStep, Stmt, StmtKind, Target, Update, VariableId,
+    Argument, BoundId, Expr, ExprKind, Label, MappingMacro, Model, PathStep, Stmt, StmtKind, Target, Update, VariableId,
 };
 
 /// Converts `model` to normal form. Each archetype and procedure becomes a list of critical sections that end in
@@ -23,7 +23,8 @@ use crate::ir::resolved::{
 pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
     let archetypes: Vec<_> = model.archetypes.iter().map(|a| a.body.clone()).collect();
     let procedures: Vec<_> = model.procedures.iter().map(|p| p.body.clone()).collect();
-    let mappings: Vec<_> = model.mapping_macros.iter().map(|m| (m.read.clone(), m.write.clone())).collect();
+    let blocks = |m: &MappingMacro| if m.is_template { Default::default() } else { (m.read.clone(), m.write.clone()) };
+    let mappings: Vec<_> = model.mapping_macros.iter().map(blocks).collect();
     let mut cx = Normalizer {
         model,
         out,

@@ -94,6 +94,12 @@ pub struct TraceSpecification {
     pub mapped: HashSet<(String, String)>,
 }
 
+/// Removes the assignments to budgets from a block of a mapping macro, because a real run has any number of faults.
+fn keep_budgets(model: &Model, steps: &mut Vec<Step>) {
+    steps.retain(|step| !matches!(step, Step::Assign { variable, .. } if model.is_budget(*variable)));
+    steps.iter_mut().flat_map(Step::inner_mut).for_each(|inner| keep_budgets(model, inner));
+}
+
 /// Adds guards to the model in `trees`, so that it can take only the steps of a recorded trace. Returns the parameters
 /// that have a mapping macro, as pairs of archetype name and parameter name.
 ///
@@ -105,6 +111,9 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
         return Err("trace validation with TLC does not support models with procedures");
     }
     let span = model.archetypes.first().ok_or("the model has no archetype to validate the trace against")?.span;
+    for body in &mut normal.mapping_macros {
+        [&mut body.read, &mut body.write].into_iter().for_each(|steps| keep_budgets(model, steps));
+    }
     let mut instrumenter =
         TraceInstrumenter { span, taken: VariableId(0), rest: VariableId(0), mapped: Vec::new(), model };
     instrumenter.taken = instrumenter.variable("recordedTaken", "RecordedStart");

@@ -234,6 +234,8 @@ pub(crate) struct Block {
     pub name: Name,
     /// `true` if the block starts with `--mpcal fair`.
     pub fair: bool,
+    /// The `import` declarations.
+    pub imports: Vec<Import>,
     /// The definitions of all `define` sections.
     pub definitions: Vec<Unit>,
     /// The span between the braces of each `define` section.
@@ -267,6 +269,18 @@ impl Block {
     }
 }
 
+/// The name of the importable statement `restart()`.
+pub(crate) const RESTART: &str = "restart";
+
+/// An import of items from the standard library: `import A, B`.
+#[derive(Clone, Debug)]
+pub(crate) struct Import {
+    /// The imported names.
+    pub names: Vec<Name>,
+    /// The span of the whole declaration.
+    pub whole: Span,
+}
+
 /// A macro declaration: `macro M(a) { … }`.
 #[derive(Clone, Debug)]
 pub(crate) struct Macro {
@@ -280,7 +294,7 @@ pub(crate) struct Macro {
     pub whole: Span,
 }
 
-/// A parameter of an archetype or procedure: `ref x[_][_]` or `x`.
+/// A parameter of an archetype, procedure or mapping macro: `ref x[_][_]` or `x`.
 #[derive(Clone, Debug)]
 pub(crate) struct Parameter {
     /// The name of the parameter.
@@ -329,11 +343,13 @@ pub(crate) struct Seam {
     pub whole: Span,
 }
 
-/// A mapping macro declaration: `mapping macro M { read { … } write { … } }`.
+/// A mapping macro declaration: `mapping macro M(ref a, b) { read { … } write { … } }`.
 #[derive(Clone, Debug)]
 pub(crate) struct MappingMacro {
     /// The name of the mapping macro.
     pub name: Name,
+    /// The parameters of the mapping macro.
+    pub parameters: Vec<Parameter>,
     /// The endpoint of a seam (an interface to another model) that this macro was generated for. `None` if the author
     /// wrote the macro.
     pub seam: Option<SeamEnd>,
@@ -371,6 +387,8 @@ pub(crate) struct Archetype {
     pub parameters: Vec<Parameter>,
     /// The local variables of the archetype.
     pub variables: Vec<Variable>,
+    /// `true` if the declaration is annotated with `@durable`.
+    pub is_durable: bool,
     /// The statements of the archetype.
     pub body: Vec<Stmt>,
     /// The span of the whole declaration.
@@ -384,6 +402,8 @@ pub(crate) struct Variable {
     pub name: Name,
     /// The initializer of the variable.
     pub initial: Initial,
+    /// `true` if the declaration is annotated with `@durable`.
+    pub is_durable: bool,
 }
 
 /// The part of a variable declaration that gives the initial value: `= e`, `\in S` or nothing. The type also represents
@@ -467,6 +487,8 @@ pub(crate) struct Mapping {
     pub indices: usize,
     /// The name of the mapping macro.
     pub via: Name,
+    /// The arguments for the mapping macro's parameters.
+    pub arguments: Vec<Argument>,
     /// The span of the whole clause.
     pub span: Span,
 }

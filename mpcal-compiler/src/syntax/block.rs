@@ -1,11 +1,11 @@
 //! The parser for an MPCal block and its top-level declarations.
 //!
-//! A *part* is one such declaration: a `define` section, macro, procedure, mapping macro, archetype, variable list or
+//! A *part* is one such declaration: an import, `define` section, macro, procedure, mapping macro, archetype, variable list or
 //! process. After a syntax error, parsing resumes at the next part.
 
 use nom::branch::alt;
 use nom::combinator::{cond, opt};
-use nom::multi::separated_list0;
+use nom::multi::{separated_list0, separated_list1};
 use nom::sequence::{delimited, preceded, terminated};
 use nom::Parser;
 
@@ -19,8 +19,8 @@ use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::syntax::ast::{
-    Archetype, Block, Fairness, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name, Parameter,
-    Procedure, Process, ProcessKind, Seam, Stmt, Variable,
+    Archetype, Block, Fairness, Import, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name,
+    Parameter, Procedure, Process, ProcessKind, Seam, Stmt, Variable,
 };
 
 /// Parses an MPCal block or a PlusCal algorithm, whose declarations may come in any order. Returns `None` if the header
@@ -62,6 +62,7 @@ fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<(Bl
     let mut block = Block {
         name: block_name,
         fair,
+        imports: Vec::new(),
         definitions: Vec::new(),
         definition_spans: Vec::new(),
         macros: Vec::new(),
@@ -104,10 +105,11 @@ const PARTS: &[&str] =
 
 /// Returns `true` if a top-level declaration starts at the next token.
 ///
-/// `mapping` and `archetype` need lookahead, because plain PlusCal allows them as variable names.
+/// `import`, `mapping` and `archetype` need lookahead, because plain PlusCal allows them as variable names.
 fn starts_part(i: Tokens<'_>) -> bool {
     let Some(token) = i.first() else { return false };
     match i.text(token) {
+        "import" => i.second().is_some_and(|t| t.kind == TokenKind::Word && !PARTS.contains(&i.text(t))),
         "mapping" => i.skip(1).is_word("macro"),
         "archetype" => i.second().is_some_and(|t| t.kind == TokenKind::Word) && i.skip(2).is_symbol("("),
         text => PARTS.contains(&text),
@@ -160,6 +162,11 @@ fn next_part(mut i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
 fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
     let Some(token) = i.first() else { return i.fail("a part of the block") };
     let rest = match i.text(token) {
+        "import" => {
+            let (rest, names) = separated_list1(symbol(","), name).parse(i.skip(1))?;
+            block.imports.push(Import { names, whole: i.span_to(rest) });
+            symbol(";")(rest)?.0
+        }
         "define" => {
             let (inside, open) = symbol("{")(i.skip(1))?;
             let (end, units) = definitions(inside)?;
@@ -303,7 +310,7 @@ pub(super) fn variable(i: Tokens<'_>) -> Res<'_, Variable> {
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);
     let (i, initial) = opt(alt((value, element))).parse(i)?;
-    Ok((i, Variable { name: found, initial: initial.unwrap_or(Initial::None) }))
+    Ok((i, Variable { name: found, initial: initial.unwrap_or(Initial::None), is_durable: false }))
 }
 
 fn procedure(start: Tokens<'_>) -> Res<'_, Procedure> {
@@ -319,19 +326,20 @@ fn archetype(start: Tokens<'_>) -> Res<'_, Archetype> {
     let (i, parameters) = parameters(i)?;
     let (i, variables) = optional_variables(i)?;
     let (i, stmts) = body(i)?;
-    Ok((i, Archetype { name: found, parameters, variables, body: stmts, whole: start.span_to(i) }))
+    Ok((i, Archetype { name: found, parameters, variables, is_durable: false, body: stmts, whole: start.span_to(i) }))
 }
 
 fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
     let (i, found) = preceded((word("mapping"), word("macro")), name).parse(start)?;
+    let (i, parameters) = if i.is_symbol("(") { parameters(i)? } else { (i, Vec::new()) };
     let (i, _) = symbol("{")(i)?;
     if i.is_word("write") {
-        return write_first(start, i, found);
+        return write_first(start, i, found, parameters);
     }
     let (i, read) = mapping_clause(i, &found, "read")?;
     let (i, write) = mapping_clause(i, &found, "write")?;
     let (i, _) = symbol("}")(i)?;
-    Ok((i, MappingMacro { name: found, seam: None, read, write, whole: start.span_to(i) }))
+    Ok((i, MappingMacro { name: found, parameters, seam: None, read, write, whole: start.span_to(i) }))
 }
 
 /// Parses the `read { … }` or `write { … }` clause of a mapping macro.
@@ -355,7 +363,7 @@ fn mapping_clause<'a>(i: Tokens<'a>, name: &Name, which: &'static str) -> Res<'a
 
 /// Parses the rest of a mapping macro whose first clause is `write`, although `read` must come first. Reports an error
 /// that says the `read` clause is misplaced or missing. `found` is the name of the macro.
-fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name) -> Res<'a, MappingMacro> {
+fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name, parameters: Vec<Parameter>) -> Res<'a, MappingMacro> {
     let at = i.here();
     let (i, write) = mapping_clause(i, &found, "write")?;
     if i.is_word("read") {
@@ -371,7 +379,7 @@ fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name) -> Res<'a, Map
     }
     let (i, read) = mapping_clause(i, &found, "read")?;
     let (i, _) = symbol("}")(i)?;
-    Ok((i, MappingMacro { name: found, seam: None, read, write, whole: start.span_to(i) }))
+    Ok((i, MappingMacro { name: found, parameters, seam: None, read, write, whole: start.span_to(i) }))
 }
 
 fn process<'a>(start: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
@@ -422,7 +430,8 @@ fn mapping(start: Tokens<'_>) -> Res<'_, Mapping> {
         alt((preceded(symbol("@"), position).map(MappingTarget::Position), name.map(MappingTarget::Name))).parse(i)?;
     let (i, indices) = wildcards(i)?;
     let (i, via): (_, Name) = preceded(word("via"), name).parse(i)?;
-    Ok((i, Mapping { target, indices, via, span: start.span_to(i) }))
+    let (i, arguments) = if i.is_symbol("(") { arguments(i)? } else { (i, Vec::new()) };
+    Ok((i, Mapping { target, indices, via, arguments, span: start.span_to(i) }))
 }
 
 /// Parses the argument number in `mapping @2 …`.

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt, StmtKind, Unit,
+    AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt, StmtKind, Unit, RESTART,
 };
 
 /// Expands every macro call in `block`.
@@ -16,7 +16,8 @@ use crate::syntax::ast::{
 /// the rest of the block can still be checked.
 pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     let macros: HashMap<Symbol, Macro> = block.macros.iter().map(|m| (m.name.text, m.clone())).collect();
-    let mut expander = Expander { macros: &macros, fresh: 0, out };
+    let imports_restart = block.imports.iter().flat_map(|import| &import.names).any(|name| name.text == RESTART);
+    let mut expander = Expander { macros: &macros, imports_restart, fresh: 0, out };
     let recursive = block.macros.iter().filter(|m| expander.check_recursion(m)).count();
     if recursive > 0 {
         return false;
@@ -41,6 +42,8 @@ pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
 
 struct Expander<'m, 'd> {
     macros: &'m HashMap<Symbol, Macro>,
+    /// `true` if `restart()` is the imported statement, which is left for name resolution to expand.
+    imports_restart: bool,
     fresh: usize,
     out: &'d mut Diagnostics,
 }
@@ -74,6 +77,7 @@ impl Expander<'_, '_> {
 
     fn stmt(&mut self, stmt: &mut Stmt) {
         match &mut stmt.kind {
+            StmtKind::Macro(name, _) if self.imports_restart && name.text == RESTART => {}
             StmtKind::Macro(name, args) => {
                 let (name, args) = (name.clone(), std::mem::take(args));
                 stmt.kind = self.expansion(&name, args);
@@ -96,10 +100,11 @@ impl Expander<'_, '_> {
     fn expansion(&mut self, name: &Name, args: Vec<Expr>) -> StmtKind {
         let Some(m) = self.macros.get(&name.text) else {
             let known = self.macros.keys().map(|k| &**k);
-            self.out.push(
-                Diagnostic::error("unknown-macro", name.span, format!("there is no macro `{}`", name.text))
-                    .suggest(&name.text, known),
-            );
+            let error = Diagnostic::error("unknown-macro", name.span, format!("there is no macro `{}`", name.text));
+            self.out.push(match name.text == RESTART {
+                true => error.help("write `import restart;` at the start of the block"),
+                false => error.suggest(&name.text, known),
+            });
             return StmtKind::Skip;
         };
         if m.parameters.len() != args.len() {

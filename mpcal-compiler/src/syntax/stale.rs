@@ -114,7 +114,7 @@ fn variables(block: &Block) -> Vec<(Variable, Option<&Initial>)> {
     for procedure in &block.procedures {
         for parameter in &procedure.parameters {
             let initial = parameter.initial.clone().map_or(Initial::None, Initial::Value);
-            all.push((Variable { name: parameter.name.clone(), initial }, None));
+            all.push((Variable { name: parameter.name.clone(), initial, is_durable: false }, None));
         }
         all.extend(procedure.variables.iter().map(|v| (v.clone(), None)));
     }

@@ -17,8 +17,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::base::stack::with_stack;
 use crate::syntax::ast::{
-    Archetype, Argument, Block, Expr, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name, Parameter,
-    Procedure, Process, ProcessKind, Seam, Variable,
+    Archetype, Argument, Block, Expr, Import, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name,
+    Parameter, Procedure, Process, ProcessKind, Seam, Variable,
 };
 use crate::syntax::header::{self, Dialect};
 use crate::syntax::{self, lex::LexerOutput};
@@ -93,6 +93,7 @@ fn print(source: &Source, block: &Block, lexed: &LexerOutput) -> String {
 
 /// A top-level item of an MPCal block.
 enum BlockItem<'b> {
+    Import(&'b Import),
     Define(Span),
     Macro(&'b Macro),
     Procedure(&'b Procedure),
@@ -106,6 +107,7 @@ enum BlockItem<'b> {
 /// Returns the top-level items of `block` in source order. Consecutive variable declarations are merged into one item.
 fn block_items(block: &Block) -> Vec<BlockItem<'_>> {
     let mut parts: Vec<(u32, BlockItem<'_>)> = Vec::new();
+    parts.extend(block.imports.iter().map(|i| (i.whole.start, BlockItem::Import(i))));
     parts.extend(block.definition_spans.iter().map(|s| (s.start, BlockItem::Define(*s))));
     parts.extend(block.macros.iter().map(|m| (m.name.span.start, BlockItem::Macro(m))));
     parts.extend(block.procedures.iter().map(|p| (p.name.span.start, BlockItem::Procedure(p))));
@@ -146,6 +148,7 @@ impl Printer<'_> {
 
     fn block_item(&mut self, part: &BlockItem<'_>, gap: Gap) {
         match part {
+            BlockItem::Import(import) => self.import(import, gap),
             BlockItem::Define(inside) => {
                 self.take(gap);
                 self.take(Gap::SpaceSameIndent);
@@ -172,6 +175,9 @@ impl Printer<'_> {
                 self.take(gap);
                 self.take(Gap::Space);
                 self.take(Gap::Space);
+                if self.is_symbol("(") {
+                    self.list(1, &m.parameters, Self::parameter, |_| {});
+                }
                 self.take(Gap::SpaceSameIndent);
                 for body in [&m.read, &m.write] {
                     self.skip_semicolons();
@@ -184,6 +190,20 @@ impl Printer<'_> {
             BlockItem::Variables(list) => self.globals(list, gap),
             BlockItem::Process(p) => self.process(p, gap),
             BlockItem::Seam(s) => self.seam(s, gap),
+        }
+    }
+
+    /// Prints an import, whose names fill as many lines as they need.
+    fn import(&mut self, import: &Import, gap: Gap) {
+        self.take(gap);
+        for _ in &import.names {
+            let print = |p: &mut Self, gap: Gap| {
+                p.take(gap);
+                p.take(Gap::None);
+            };
+            if !self.try_within(WIDTH, |p| print(p, Gap::Space)) {
+                print(self, Gap::line(2));
+            }
         }
     }
 
@@ -357,6 +377,9 @@ impl Printer<'_> {
         self.take_adjacent(3 * mapping.indices);
         self.take(Gap::Space);
         self.take(Gap::Space);
+        if self.is_symbol("(") {
+            self.list(2, &mapping.arguments, Self::argument, |_| {});
+        }
     }
 
     fn argument(&mut self, gap: Gap, argument: &Argument) {

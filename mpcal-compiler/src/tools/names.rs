@@ -17,6 +17,8 @@ use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{Block, Module};
 
+pub use crate::front::standard::Importable;
+
 /// The kind of a declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Kind {
@@ -177,6 +179,8 @@ pub struct Names {
     visible: HashMap<DeclarationId, Vec<DeclarationId>>,
     /// For each named instance (`I == INSTANCE M`), the name of the instantiated module.
     instances: HashMap<DeclarationId, Symbol>,
+    /// The spans of the names after `import`.
+    imports: Vec<Span>,
 }
 
 impl Names {
@@ -202,6 +206,12 @@ impl Names {
             Some(last) => &found[found.partition_point(|m| m.span < last.span)..],
             None => found,
         }
+    }
+
+    /// Returns the item of the standard library that `declaration` imports, or `None` if it is not an import.
+    #[must_use]
+    pub fn imported(&self, declaration: &Declaration) -> Option<Importable> {
+        Importable::find(&declaration.name).filter(|_| self.imports.contains(&declaration.span))
     }
 
     /// Returns the location of every mention of the declaration `id`, including the declaration itself.

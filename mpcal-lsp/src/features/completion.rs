@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use gen_lsp_types::{CompletionItem, CompletionItemKind, CompletionParams, CompletionResponse, InsertTextFormat};
-use mpcal_compiler::names::{standard_operators, Kind};
+use mpcal_compiler::names::{standard_operators, Importable, Kind};
 
 use super::RequestContext;
 
@@ -59,6 +59,11 @@ pub(super) fn complete(cx: &RequestContext<'_>, params: CompletionParams) -> Opt
         };
         items.entry(label.to_owned()).or_insert(item);
     };
+    let statement = typed.rsplit([';', '{', '}']).next().unwrap_or_default();
+    if statement.lines().any(|line| line.trim_start().starts_with("import ")) {
+        Importable::all().for_each(|item| add(item.name(), CompletionItemKind::Interface, item.header().to_owned()));
+        return Some(items.into_values().collect::<Vec<_>>().into());
+    }
     let is_candidate =
         |k: Kind| expected_kind.map_or(k != Kind::Label && k != Kind::Module, |expected_kind| expected_kind == k);
     for (_, d) in names.visible_at(at).filter(|(_, d)| is_candidate(d.kind) && !d.name.is_empty()) {

@@ -39,6 +39,9 @@ const MAX_LINES: usize = 12;
 /// Returns the Markdown hover text for a declaration.
 fn describe(snapshot: &Snapshot, d: &Declaration) -> String {
     let compilation = snapshot.compilation();
+    if let Some(item) = compilation.names().imported(d) {
+        return format!("```tlaplus\n{}\n```\n{}\n\n*standard library*", item.header(), item.documentation());
+    }
     let file = compilation.sources().file(d.span);
     let mut text = format!("```tlaplus\n{}\n```", headline(file, d));
     if let Some(ty) = compilation.declared_types().get(&d.span) {

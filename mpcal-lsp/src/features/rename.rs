@@ -68,7 +68,7 @@ fn related(snapshot: &Snapshot, mut ids: Vec<DeclarationId>) -> Option<Vec<Decla
     }
     let is_renamable = |id: &DeclarationId| {
         let d = &names.declarations[*id];
-        d.kind != Kind::Module && position::location(snapshot, d.span).is_some()
+        d.kind != Kind::Module && names.imported(d).is_none() && position::location(snapshot, d.span).is_some()
     };
     (!ids.is_empty() && ids.iter().all(is_renamable)).then_some(ids)
 }

@@ -78,7 +78,11 @@ impl Instantiation<'_, '_, '_> {
     /// Translates the indices and fields that follow `$variable` in a mapping macro, by prepending the indices of the
     /// access that is being expanded. For an access to `net[i]`, the `.queue` in `$variable.queue` becomes `[i].queue`.
     fn path(&mut self, path: &[PathStep]) -> Vec<PathStep> {
-        let mut full: Vec<_> = self.indices.iter().cloned().map(PathStep::Index).collect();
+        self.path_after(self.indices.iter().cloned().map(PathStep::Index).collect(), path)
+    }
+
+    /// Returns `full`, followed by a copy of `path` for this expansion.
+    fn path_after(&mut self, mut full: Vec<PathStep>, path: &[PathStep]) -> Vec<PathStep> {
         for s in path {
             full.push(match s {
                 PathStep::Index(e) => PathStep::Index(self.expr(e)),
@@ -126,7 +130,15 @@ impl Instantiation<'_, '_, '_> {
                     YieldTarget::None => return None,
                 }
             }
-            Step::Read { .. } | Step::Write { .. } | Step::Assign { .. } => return None,
+            Step::Read { bound, parameter: global, span, .. } => {
+                let value = self.cx.indexed_variable(*global, &[], *span);
+                Step::Let { bound: self.rename(*bound), value, author: false }
+            }
+            Step::Assign { variable, path, value, span, .. } => {
+                let (value, path) = (self.expr(value), self.path_after(Vec::new(), path));
+                Step::Assign { variable: *variable, path, value, group: None, span: *span }
+            }
+            Step::Write { .. } => return None,
         })
     }
 }

@@ -20,9 +20,17 @@ use crate::syntax::ast::SeamEnd;
 
 impl Emitter<'_> {
     /// Generates the marker trait of a mapping macro. A resource implements the trait to declare that it behaves like
-    /// the macro.
+    /// the macro. The runtime declares the traits of the standard macros, and an expansion has no trait of its own.
     pub(super) fn marker(&self, id: MappingMacroId, m: &MappingMacro) -> TokenStream {
         let name = self.marker_name(id);
+        if m.declaration != id {
+            return quote!();
+        }
+        if let Some(standard) = m.standard {
+            let original = ident(standard.name());
+            let rename = (name != original).then(|| quote!(as #name));
+            return quote!(pub use rt::standard::#original #rename;);
+        }
         if let Some(seam) = &m.seam {
             return self.seam_marker(&name, m, seam);
         }
@@ -105,7 +113,8 @@ impl Emitter<'_> {
     /// these traits".
     fn common_mapping(&self, archetype: ArchetypeId, parameter: VariableId) -> Option<Option<MappingMacroId>> {
         let at = self.model.archetypes[archetype.index()].parameters.iter().position(|p| *p == parameter)?;
-        let mut mappings = self.model.processes.iter().filter(|p| p.archetype == archetype).map(|p| p.mappings[at]);
+        let instances = self.model.processes.iter().filter(|p| p.archetype == archetype);
+        let mut mappings = instances.map(|p| p.mappings[at].map(|m| self.model.mapping_macros[m.index()].declaration));
         let first = mappings.next()?;
         mappings.all(|m| m == first).then_some(first)
     }

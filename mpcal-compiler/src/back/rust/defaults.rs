@@ -17,7 +17,7 @@ use crate::middle::infer::Types;
 use crate::syntax::ast::{self, ExprKind, Unit};
 use crate::syntax::parse_module;
 
-const KEYWORD: &str = "@default:";
+const KEYWORD: &str = "@default";
 
 /// A default value: a literal that needs no constants and no evaluation.
 enum DefaultLiteral {
@@ -38,7 +38,7 @@ impl Defaults {
     pub(super) fn find(sources: &Sources, model: &Model, types: &Types, out: &mut Diagnostics) -> Self {
         let mut found = Self(Vec::new());
         for (span, text) in sources.files().flat_map(annotations) {
-            match parse(text, model).and_then(|default| found.validate(default, types)) {
+            match text.and_then(|text| parse(text, model)).and_then(|default| found.validate(default, types)) {
                 Ok(default) => found.0.push(default),
                 Err(problem) => out.push(
                     Diagnostic::warning("default-annotation", span, "this default is ignored")
@@ -88,13 +88,22 @@ impl Defaults {
     }
 }
 
-/// Finds the comments in `file` that start with `@default:`. For each, returns the span of that keyword and the rest of
-/// the line.
-fn annotations(file: &Source) -> impl Iterator<Item = (Span, &str)> {
+/// Finds the `@default` annotations in `file`. For each, returns the span of the keyword, and either the rest of the
+/// line or the reason why the annotation is misplaced.
+fn annotations(file: &Source) -> impl Iterator<Item = (Span, Result<&str, String>)> {
     file.text.match_indices(KEYWORD).filter_map(|(at, _)| {
-        let before = file.text[..at].trim_end_matches([' ', '\t']);
+        let before = file.text[..at].rsplit('\n').next()?.trim_end();
         let rest = file.text[at + KEYWORD.len()..].split(['\n', '\r']).next()?;
-        (before.ends_with("\\*") || before.ends_with("(*")).then(|| (file.span(at..at + KEYWORD.len()), rest))
+        let is_first = before.ends_with("\\*") || before.ends_with("(*");
+        // Prose and strings may mention the keyword, too.
+        let is_meant = rest.starts_with([':', ' ']) && rest.contains('=') && !before.contains(['`', '"']);
+        let text = match rest.strip_prefix(':') {
+            Some(text) if is_first => Ok(text),
+            _ if !is_meant => return None,
+            Some(_) => Err("`@default:` must be the first word of its comment".to_owned()),
+            None => Err("`@default` is not followed by `:`".to_owned()),
+        };
+        Some((file.span(at..at + KEYWORD.len() + usize::from(rest.starts_with(':'))), text))
     })
 }
 

@@ -9,6 +9,7 @@ use quote::quote;
 
 use super::code::{Code, GlobalAccess, MappingScope, Scope, ValueCategory};
 use super::expression::{rust, Rust, TemplatePart};
+use super::macro_globals::globals_of;
 use super::name_allocator::TemporaryNames;
 use super::names::ident;
 use super::steps::{yielded_name, StepContext, YieldMode};
@@ -258,11 +259,15 @@ impl Emitter<'_> {
             None => self.plain_access(m, &whole, is_slot),
             Some(_) => self.mapped_access(m, &whole, is_slot),
         };
+        let globals = globals_of(m).into_iter().map(|global| (self.global_field(global), self.stored_type(global)));
+        let globals = globals.map(|(field, t)| quote!(#field: rt::Shared<#t>));
+        let constructor = self.resource_constructor(m, &name, &marker, &whole_rust);
         quote! {
             #[doc = #doc]
             pub struct #name {
                 variable: rt::Shared<#whole_rust>,
                 constants: ::std::sync::Arc<Constants>,
+                #(#globals,)*
             }
             impl rt::MappingMacro for #name {
                 type Index = #index;
@@ -273,7 +278,7 @@ impl Emitter<'_> {
 
                 fn write(&mut self, section: &mut rt::Section, #index_name &#index, #value: #write_type) -> rt::Step<()> { #write }
             }
-            rt::over_variable!(#name: #marker, #whole_rust);
+            #constructor
         }
     }
 
@@ -321,6 +326,7 @@ impl Emitter<'_> {
         let yields = if is_straight { YieldMode::Last } else { YieldMode::Result };
         let context = StepContext { yields, yielded: &m.types.read, end: None };
         let mut inner = scope.clone();
+        let globals = self.load_globals(&m.read, &mut inner);
         let steps = self.steps(&m.read, &context, &mut inner);
         let (start, result) = match (is_straight, m.read.last().and_then(yielded_name)) {
             (true, Some(name)) => {
@@ -330,10 +336,11 @@ impl Emitter<'_> {
             (true, None) => (quote!(), quote!(Ok(result))),
             (false, _) => (quote!(let mut result = None;), quote!(result.ok_or(rt::Abort::Retry))),
         };
-        let read = quote!(#process let #mutable #variable = #get.clone(); #start #steps #store #result);
+        let read = quote!(#process #globals let #mutable #variable = #get.clone(); #start #steps #store #result);
         let context = StepContext { yields: YieldMode::Store, yielded: &m.stored, end: None };
+        let globals = self.load_globals(&m.write, &mut scope);
         let steps = self.steps(&m.write, &context, &mut scope);
-        (read, quote!(#process let mut #variable = #get.clone(); #steps *#get_mut = #variable; Ok(())))
+        (read, quote!(#process #globals let mut #variable = #get.clone(); #steps *#get_mut = #variable; Ok(())))
     }
 
     /// Returns the type of the entire variable `m.variable`. For an access such as `network[i]`, this is the type of
@@ -498,8 +505,8 @@ impl Emitter<'_> {
         match self.plain_resource(m) {
             Some(_) => rust!(rt::Indexed::new(&#variable)),
             None => {
-                let mapping = self.mapping_name(m);
-                rust!(#mapping::new(&#variable, constants))
+                let (mapping, globals) = (self.mapping_name(m), self.global_arguments(m));
+                rust!(#mapping::new(&#variable, constants #globals))
             }
         }
     }

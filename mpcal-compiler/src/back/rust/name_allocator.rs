@@ -218,7 +218,8 @@ impl RustNames {
         let archetypes: Vec<_> = model.archetypes.iter().map(|a| taken.take(&pascal(&a.name), "Archetype")).collect();
         let modules: Vec<_> = archetypes.iter().map(|name| taken.take(&snake(name), "_archetype")).collect();
         let parameters: Vec<_> = archetypes.iter().map(|name| taken.take(&format!("{name}Parameters"), "")).collect();
-        let markers = model.mapping_macros.iter().map(|m| taken.take(&pascal(&m.name), "Mapping")).collect();
+        let declared = model.mapping_macros.iter().enumerate().filter(|(n, m)| m.declaration.index() == *n);
+        let markers = declared.map(|(_, m)| taken.take(&pascal(&m.name), "Mapping")).collect();
         let records: Vec<_> = types.records.iter().map(|r| taken.take(&pascal(&r.name), "Record")).collect();
         let enums: Vec<_> = types.enums.iter().map(|e| taken.take(&pascal(&e.name), &suffix(e))).collect();
         let kinds: Vec<_> = types.kinds.iter().map(|k| taken.take(&pascal(&k.name), "Value")).collect();

@@ -42,9 +42,10 @@ pub(super) struct Slots {
 
 impl Slots {
     /// Returns `true` if `e` may produce the value of an unassigned variable unchanged. Such an expression is a
-    /// variable, the result of reading a `ref` parameter, or an `IF` with one of these as a branch.
+    /// variable, `defaultInitValue`, the result of reading a `ref` parameter, or an `IF` with one of these as a branch.
     pub(super) fn may_be_unassigned(&self, e: &Expr) -> bool {
         match &e.kind {
+            ExprKind::DefaultInit => true,
             ExprKind::Variable(v) => self.variables.contains(v),
             ExprKind::Bound(b) => self.reads.get(b).is_some_and(|p| self.refs.contains(p)),
             ExprKind::If(_, a, b) => self.may_be_unassigned(a) || self.may_be_unassigned(b),
@@ -233,6 +234,7 @@ impl Emitter<'_> {
                     return slot.clone().cloned();
                 }
             }
+            ExprKind::DefaultInit => return rust!(rt::Slot::Uninit),
             ExprKind::If(c, a, b) if self.slots.may_be_unassigned(e) => {
                 let c = self.condition(c, s);
                 let (a, b) = (self.slot_of(a, want, s), self.slot_of(b, want, s));

@@ -200,6 +200,12 @@ impl Emitter<'_> {
                 let name = self.bind(*bound, t, scope);
                 quote!(let #name = section.pick(#set)?;)
             }
+            Step::Read { bound, parameter, .. } if scope.mapped.is_some() => {
+                self.read_global(*bound, *parameter, scope)
+            }
+            Step::Assign { variable, path, value, .. } if scope.mapped.is_some() => {
+                self.assign_global(*variable, path, value, scope)
+            }
             Step::Read { bound, parameter, .. } if self.is_read_slot(*bound, rest, context.end) => {
                 self.read_slot(*bound, *parameter, self.types.refs[parameter].read.clone(), scope)
             }

@@ -21,7 +21,7 @@ struct Paths {
 }
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
-    for m in &model.mapping_macros {
+    for m in model.mapping_macros.iter().filter(|m| m.standard.is_none()) {
         let read = paths(&m.read);
         let report = |message: &str, out: &mut Diagnostics| {
             out.push(

@@ -184,9 +184,8 @@ impl Resolver<'_, '_> {
     /// context.
     pub(super) fn explain_hidden_global(&self, error: Diagnostic, name: &str) -> Diagnostic {
         if self.in_mapping.is_some() {
-            error.because("a mapping macro sees no variable but the one that it maps").help(format!(
-                "make the mapped variable a record, `[value |-> …, {name} |-> …]`, and write `$variable.{name}` here;\n\
-                 a `read` then yields `$variable.value`, and a `write` yields `[$variable EXCEPT !.value = $value]`"
+            error.because("a mapping macro sees only the variable that it maps, and its parameters").help(format!(
+                "add a parameter `ref {name}` to the mapping macro, and pass the variable: `via Macro(ref {name})`"
             ))
         } else if matches!(self.lookup("self"), Some(ScopeEntry::SelfId)) {
             error

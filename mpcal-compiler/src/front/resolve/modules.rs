@@ -404,6 +404,9 @@ impl<'a> Resolver<'a, '_> {
     /// The search follows imports. It also follows a constant or variable that `INSTANCE … WITH` does not mention,
     /// which refers to the same name in the instantiating module.
     pub(super) fn find(&self, mut env: EnvId, name: &str) -> Option<(EnvId, ModuleItem<'a>)> {
+        if self.macros.in_standard.is_some() {
+            return None;
+        }
         // An acyclic chain visits each environment at most once.
         for _ in 0..=self.envs.len() {
             match self.envs[env.0].items.get(name) {

@@ -29,6 +29,8 @@ impl Resolver<'_, '_> {
                 };
             }
             Some(ScopeEntry::Variable(id)) => return self.variable(id, span),
+            Some(ScopeEntry::Shared(Some(id))) => return ExprKind::Read(id, Vec::new()),
+            Some(ScopeEntry::Shared(None)) => return ExprKind::DefaultInit,
             Some(ScopeEntry::LetInstance(_) | ScopeEntry::Old(_)) | None => {}
         }
         let found = self.find(self.env, name);
@@ -94,6 +96,9 @@ impl Resolver<'_, '_> {
     }
 
     fn missing_module(&mut self, op: &Operator, span: Span) -> ExprKind {
+        if self.report_module_of_standard(op.module) {
+            return ExprKind::DefaultInit;
+        }
         let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{}` is not defined here", op.name))
             .because(format!("it is an operator of the module {}", op.module));
         self.out.push(self.should_extend(diagnostic, op.module));

@@ -63,8 +63,14 @@ impl Resolver<'_, '_> {
             A::Goto(name) => StmtKind::Goto(name.text, name.span),
             A::Call(name, args) => self.call(name, args),
             A::Block(list) => StmtKind::Block(self.stmts(list)),
-            // Any remaining macro call was reported during macro expansion.
-            A::Macro(..) => StmtKind::Skip,
+            // Macro expansion leaves only `restart()`.
+            A::Macro(name, arguments) => {
+                if !arguments.is_empty() {
+                    let message = format!("macro `restart` expects 0 arguments, found {}", arguments.len());
+                    self.out.push(Diagnostic::error("arity", name.span, message));
+                }
+                StmtKind::Goto(super::restart::PLACEHOLDER.into(), name.span)
+            }
         };
         Stmt { label, kind, span: s.span }
     }
@@ -106,6 +112,7 @@ impl Resolver<'_, '_> {
         let found = self.scope.iter().rev().find(|(n, _)| *n == name.text).map(|(_, e)| *e);
         let id = match found {
             Some(ScopeEntry::Variable(id)) => id,
+            Some(ScopeEntry::Shared(global)) => global?,
             Some(_) => {
                 self.out.push(
                     Diagnostic::error("not-assignable", name.span, format!("`{}` cannot be assigned", name.text))
@@ -240,7 +247,7 @@ impl Resolver<'_, '_> {
     /// Reports an error if a statement needs a standard module that the model does not extend. For example, `assert`
     /// translates to the operator `Assert`, which needs `EXTENDS TLC`. `word` is the statement's keyword.
     fn require_module(&mut self, word: &str, operator: &str, module: &str, span: Span) {
-        if self.has_processes && !self.extends(module) {
+        if self.has_processes && !self.extends(module) && !self.report_module_of_standard(module) {
             let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{word}` needs the module {module}"))
                 .because(format!("the translator writes `{operator}` for it"));
             self.out.push(self.should_extend(diagnostic, module));
@@ -305,7 +312,7 @@ pub(super) fn variables_of(e: &Expr, used: &mut HashSet<VariableId>) {
 }
 
 /// Calls `f` on every statement, including nested statements.
-fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
+pub(super) fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
     for s in stmts {
         f(s);
         match &s.kind {
@@ -352,6 +359,48 @@ pub(crate) fn each_expr<'s>(s: &'s Stmt, f: &mut dyn FnMut(&'s Expr)) {
             }
         }),
         StmtKind::Either(_) | StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) | StmtKind::Block(_) => {}
+    }
+}
+
+/// Returns the statement lists that are nested directly inside a statement.
+pub(super) fn inner_mut(kind: &mut StmtKind) -> Vec<&mut Vec<Stmt>> {
+    match kind {
+        StmtKind::If(_, a, b) => vec![a, b],
+        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => vec![body],
+        StmtKind::Either(arms) => arms.iter_mut().collect(),
+        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
+        StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
+    }
+}
+
+/// Sets the source location of every statement and expression in `stmts`, a block of a mapping macro, to `span`.
+pub(super) fn relocate(stmts: &mut [Stmt], span: Span) {
+    fn relocate_expr(e: &mut Expr, span: Span) {
+        e.span = span;
+        e.each_child_mut(&mut |child| relocate_expr(child, span));
+    }
+    for s in stmts {
+        s.span = span;
+        match &mut s.kind {
+            StmtKind::Assign(list) => {
+                for (target, value) in list {
+                    relocate_expr(value, span);
+                    let (Target::Variable(_, path) | Target::Mapped(path)) = target else { continue };
+                    for step in path {
+                        if let PathStep::Index(e) = step {
+                            relocate_expr(e, span);
+                        }
+                    }
+                }
+            }
+            StmtKind::If(e, ..) | StmtKind::While(e, _) | StmtKind::With(_, _, e, _) => relocate_expr(e, span),
+            StmtKind::Await(e) | StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => {
+                relocate_expr(e, span)
+            }
+            StmtKind::Either(_) | StmtKind::Block(_) | StmtKind::Skip => {}
+            StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) => {}
+        }
+        inner_mut(&mut s.kind).into_iter().for_each(|inner| relocate(inner, span));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Mapping macros after name resolution, and the names of those in the standard library.
 
-use super::{MappingMacroId, Stmt};
+use super::{MappingMacroId, Model, Stmt, VariableId};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::SeamEnd;
@@ -21,12 +21,33 @@ pub struct MappingMacro {
     /// the arguments replace the parameters. All expansions share the marker trait of their declaration. For a
     /// declaration, this field is the macro's own id.
     pub declaration: MappingMacroId,
-    /// The source location of the declaration or import.
+    /// `true` for a declaration that is imported or has parameters. Processes use only its expansions, and its normal
+    /// form is empty.
+    pub is_template: bool,
+    /// The global variables that an expansion receives by `ref`, which its blocks may assign.
+    pub refs: Vec<VariableId>,
+    /// The variable among `refs` that limits the faults of a standard macro.
+    pub budget: Option<VariableId>,
+    /// The source location of the declaration or import. For an expansion of a standard macro, it is the `via` clause.
     pub span: Span,
     /// The statements of the `read` block.
     pub read: Vec<Stmt>,
     /// The statements of the `write` block.
     pub write: Vec<Stmt>,
+}
+
+impl Model {
+    /// Returns `true` if a `via` clause passes the global `variable` by `ref`, so that a mapping macro may assign it.
+    #[must_use]
+    pub fn is_assigned_by_macro(&self, variable: VariableId) -> bool {
+        self.mapping_macros.iter().any(|m| m.refs.contains(&variable))
+    }
+
+    /// Returns `true` if the global `variable` limits the faults of a standard macro.
+    #[must_use]
+    pub fn is_budget(&self, variable: VariableId) -> bool {
+        self.mapping_macros.iter().any(|m| m.budget == Some(variable))
+    }
 }
 
 macro_rules! standard {

@@ -18,6 +18,7 @@ use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprId, ExprKind, Initial, Literal, MappingMacroId, Model, PathStep, VariableId,
     VariableKind,
 };
+use crate::syntax::ast::RESTART;
 
 /// The type variables that inference solves for one `ref` parameter. For `ref p[_]`, they stand for the type of the
 /// index `i`, the type that reading `p[i]` returns, and the type that writing `p[i]` accepts.
@@ -344,7 +345,7 @@ impl Generator<'_> {
     /// holds the types of the parameter. `mapping` is the mapping macro between the two, if any.
     ///
     /// Each variable gets its own copy of the macro. Parameters that access the same variable through the same macro
-    /// share that copy, and so have the same types.
+    /// have the same types, and share that copy unless the macro's arguments differ.
     fn mapping_use(
         &mut self,
         mapping: Option<MappingMacroId>,
@@ -353,20 +354,28 @@ impl Generator<'_> {
         global: bool,
         r: RefTypeVars,
     ) {
-        let known = self.uses.iter().position(|u| {
+        let macros = &self.input.model.mapping_macros;
+        let declaration = |id: Option<MappingMacroId>| id.map(|id| macros[id.index()].declaration);
+        let is_expansion = declaration(mapping) != mapping;
+        let mut alike = self.uses.iter().filter(|u| {
             let same = u.types.indices.len() == r.indices.len();
-            u.mapping == mapping && u.variable == variable && u.global == global && same
+            declaration(u.mapping) == declaration(mapping) && u.variable == variable && u.global == global && same
         });
-        if let Some(known) = known {
-            let types = self.uses[known].types.clone();
+        let self_type = alike.clone().find(|u| u.mapping == mapping).map(|u| u.self_type);
+        if let Some(types) = alike.next().map(|u| u.types.clone()) {
             for (a, b) in types.indices.iter().zip(&r.indices) {
                 self.solver.require_same(*a, *b);
             }
             self.solver.require_same(types.read, r.read);
             self.solver.require_same(types.write, r.write);
-            let self_type = self.uses[known].self_type;
-            self.solver.try_unify(self_type, self.self_type);
-            return;
+        }
+        let own_type = self.self_type;
+        // The processes that share an expansion may have identifiers of different types.
+        match (self_type, is_expansion) {
+            (Some(shared), true) => return self.solver.flow(shared, own_type),
+            (Some(shared), false) => return self.solver.try_unify(shared, own_type),
+            (None, true) => self.self_type = self.solver.fresh_supertype(own_type),
+            (None, false) => {}
         }
         let stored = self.stored(of, &r);
         let (mut read, mut write) = (Vec::new(), Vec::new());
@@ -393,7 +402,7 @@ impl Generator<'_> {
                 self.mapped = None;
             }
         }
-        let self_type = self.self_type;
+        let self_type = std::mem::replace(&mut self.self_type, own_type);
         self.uses.push(MappingVars { mapping, variable, global, stored, self_type, types: r, read, write });
     }
 
@@ -425,6 +434,9 @@ impl Generator<'_> {
                 Step::AssignMapped { path, value } => {
                     let stored = self.mapped.map(|(s, _)| s).unwrap_or(yielded);
                     self.assign(stored, path, value);
+                }
+                Step::Read { bound, parameter: global, .. } => {
+                    self.solver.require_same(self.bounds[bound.index()], self.variables[global.index()]);
                 }
                 Step::If(c, a, b) => {
                     self.expr(c);
@@ -553,6 +565,12 @@ impl Generator<'_> {
                     let write = r.write;
                     self.solver.flow(write, t);
                 }
+            }
+            // `restart()` makes a variable unassigned again, which does not affect its type.
+            Step::Assign { path, value: value @ Expr { kind: ExprKind::DefaultInit, .. }, .. }
+                if path.is_empty() && self.input.model.imports.iter().any(|name| *name == RESTART) =>
+            {
+                self.expr(value);
             }
             Step::Assign { variable, path, value, .. } => {
                 let place = self.variables[variable.index()];

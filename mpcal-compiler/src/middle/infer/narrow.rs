@@ -131,7 +131,8 @@ impl Generator<'_> {
     fn is_plain(&self, parameter: VariableId) -> bool {
         let Some((archetype, n)) = self.parameter_of(parameter) else { return false };
         let mut uses = self.input.model.processes.iter().filter(|p| p.archetype == archetype);
-        uses.all(|p| p.mappings[n].is_none() && matches!(p.arguments[n], Argument::Ref(..)))
+        let is_direct = |a: &Argument| matches!(a, Argument::Ref(g, ..) if !self.input.model.is_assigned_by_macro(*g));
+        uses.all(|p| p.mappings[n].is_none() && is_direct(&p.arguments[n]))
     }
 
     /// Returns `true` if the `ref` parameters `a` and `b` may refer to the same variable, so that a write through one

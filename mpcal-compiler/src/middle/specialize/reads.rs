@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::ir::normal::{Block, Normal, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, VariableId};
+use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Model, VariableId};
 
 /// Removes repeated reads of a variable within each critical section. The code uses the value from the first read
 /// instead, unless a write intervenes or the read goes through a mapping macro.
@@ -26,6 +26,9 @@ pub(crate) fn plain_parameters(model: &Model) -> HashSet<VariableId> {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
         let of_process = parameters.iter().zip(&process.mappings).filter(|(_, m)| m.is_some());
         mapped.extend(of_process.map(|(p, _)| *p));
+        // An access to another parameter may change such a variable.
+        let is_shared = |a: &Argument| matches!(a, Argument::Ref(global, ..) if model.is_assigned_by_macro(*global));
+        mapped.extend(parameters.iter().zip(&process.arguments).filter(|(_, a)| is_shared(a)).map(|(p, _)| *p));
     }
     let used = model.processes.iter().map(|p| &model.archetypes[p.archetype.index()]);
     let of_archetypes = used.flat_map(|a| a.parameters.iter().copied()).filter(|p| !mapped.contains(p));

@@ -7,7 +7,7 @@ use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
     Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process, ProcessKind, Stmt, StmtKind,
-    Unit, Variable,
+    Unit, Variable, RESTART,
 };
 use crate::syntax::expand::children;
 
@@ -162,6 +162,10 @@ impl DeclarationCollector<'_> {
         let outside = std::mem::replace(&mut self.scope, rest);
         self.variables(&block.variables, Kind::Global);
         self.scope = block.span;
+        for name in block.imports.iter().flat_map(|import| &import.names) {
+            self.add(name, if name.text == RESTART { Kind::Macro } else { Kind::MappingMacro }, name.span);
+            self.names.imports.push(name.span);
+        }
         for m in &block.macros {
             self.item(&m.name, Kind::Macro, m.whole, |cx, _| {
                 cx.bind(&m.parameters, m.whole);
@@ -170,6 +174,7 @@ impl DeclarationCollector<'_> {
         }
         for m in &block.mapping_macros {
             self.item(&m.name, Kind::MappingMacro, m.whole, |cx, _| {
+                cx.bind(m.parameters.iter().map(|p| &p.name), m.whole);
                 cx.stmts(&m.read);
                 cx.stmts(&m.write);
             });
@@ -193,7 +198,7 @@ impl DeclarationCollector<'_> {
         self.item(&p.name, Kind::Process, p.whole, |cx, _| match &p.kind {
             ProcessKind::Plain(variables, body) => cx.body(&[], variables, body),
             ProcessKind::Instance(instance) => {
-                for argument in &instance.arguments {
+                for argument in instance.arguments.iter().chain(instance.mappings.iter().flat_map(|m| &m.arguments)) {
                     if let crate::syntax::ast::Argument::Value(e) = argument {
                         cx.expr(&mut e.clone());
                     }

@@ -1,0 +1,100 @@
+//! The check `standard-mapping`: a standard macro gets a variable with the indices and the initial value that it needs.
+//!
+//! An initial value is judged by its syntax. One that is not a literal or a constructor is accepted.
+
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::source::Span;
+use crate::front::standard::{requirements, Contents, Requirements};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind};
+
+/// The maximum number of operator definitions that the check follows from an initial value.
+const MAX_DEFINITIONS: usize = 16;
+
+pub(super) fn check(model: &Model, out: &mut Diagnostics) {
+    for process in &model.processes {
+        let parameters = &model.archetypes[process.archetype.index()].parameters;
+        for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
+            if let Some(mapping) = mapping {
+                check_use(model, &model.mapping_macros[mapping.index()], *parameter, argument, out);
+            }
+        }
+    }
+}
+
+fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &Argument, out: &mut Diagnostics) {
+    let parameter = model.variable(parameter);
+    let (Some(standard), VariableKind::Ref(count)) = (m.standard, parameter.kind) else { return };
+    let Requirements { indices, contents } = requirements(standard);
+    let error = |message: String| Diagnostic::error("standard-mapping", m.span, message);
+    if !indices.contains(&count) {
+        let form = |count: usize| format!("`{}{}`", parameter.name, "[_]".repeat(count));
+        let allowed = indices.map(form).collect::<Vec<_>>().join(" or ");
+        out.push(
+            error(format!("`{}` cannot map {}", m.name, form(count)))
+                .and(parameter.span, "the parameter is declared here")
+                .help(format!("write {allowed} in the parameter, in the argument and in the `mapping` clause")),
+        );
+        return;
+    }
+    let (depth, leaf) = if contents == Contents::Mailboxes { (1, Contents::Empty) } else { (count, contents) };
+    let wrong = match argument {
+        Argument::Ref(global, ..) => wrong_initial(model, *global, depth, leaf),
+        Argument::Value(e) => (!may_fit(model, e, depth, leaf)).then_some(e.span),
+    };
+    if let Some(span) = wrong {
+        let value = match leaf {
+            Contents::Bool => "FALSE",
+            Contents::Int => "2",
+            Contents::Set => "{}",
+            Contents::Empty | Contents::Mailboxes => "<<>>",
+        };
+        let example = if depth == 0 { value.to_owned() } else { format!("[n \\in Nodes |-> {value}]") };
+        out.push(
+            error(format!("`{}{}` has the wrong initial value for `{}`", parameter.name, "[_]".repeat(count), m.name))
+                .and(span, "the variable is initialized here")
+                .help(format!("write a value such as `{example}`")),
+        );
+    }
+    if let Some(span) = m.budget.and_then(|budget| wrong_initial(model, budget, 0, Contents::Int)) {
+        out.push(
+            error(format!("the budget of `{}` is not a number", m.name))
+                .and(span, "the variable is initialized here")
+                .help("initialize it with the number of faults to check, such as `1`"),
+        );
+    }
+}
+
+/// Returns the location of a global variable's initial value if that value is missing or cannot fit.
+fn wrong_initial(model: &Model, global: VariableId, depth: usize, leaf: Contents) -> Option<Span> {
+    let global = model.variable(global);
+    match &global.initial {
+        Initial::None => Some(global.span),
+        Initial::Value(e) => (!may_fit(model, e, depth, leaf)).then_some(e.span),
+        Initial::Element(_) => None,
+    }
+}
+
+/// Returns `false` if `e` is certainly not `depth` nested functions around a value of the kind `leaf`.
+fn may_fit(model: &Model, e: &Expr, depth: usize, leaf: Contents) -> bool {
+    let definitions = std::iter::successors(Some(e), |e| match &e.kind {
+        ExprKind::Call(id, _) => Some(&model.operators[id.index()].body),
+        _ => None,
+    });
+    let is_leaf = |contents| depth == 0 && leaf == contents;
+    match &definitions.take(MAX_DEFINITIONS).last().unwrap_or(e).kind {
+        ExprKind::Bool(_) => is_leaf(Contents::Bool),
+        ExprKind::Int(_) => is_leaf(Contents::Int),
+        ExprKind::Set(_) => is_leaf(Contents::Set),
+        ExprKind::Str(_) => false,
+        ExprKind::Tuple(items) if items.is_empty() => is_leaf(Contents::Empty),
+        ExprKind::Tuple(items) => depth > 0 && items.iter().all(|item| may_fit(model, item, depth - 1, leaf)),
+        ExprKind::Record(fields) => depth > 0 && fields.iter().all(|(_, item)| may_fit(model, item, depth - 1, leaf)),
+        ExprKind::Function(bindings, _) if bindings.iter().any(|b| is_empty_set(&b.set)) => is_leaf(Contents::Empty),
+        ExprKind::Function(_, body) => depth > 0 && may_fit(model, body, depth - 1, leaf),
+        _ => true,
+    }
+}
+
+fn is_empty_set(e: &Expr) -> bool {
+    matches!(&e.kind, ExprKind::Set(items) if items.is_empty())
+}
