@@ -33,6 +33,17 @@ pub fn text(text: &'static str) -> Value {
     Value::Str(Str::literal(text))
 }
 
+/// Returns the identity of a node that runs the model with this hash and these constants.
+pub fn identity_of(model: ModelHash, constants: &impl Serialize) -> Identity {
+    Identity::new(crate::compat::hash_bits(model), constants)
+}
+
+/// Returns an arbitrary value, for a checker-only constant that the configuration does not assign.
+pub fn placeholder<T: Data>() -> T {
+    // Zeros decode to the first variant, the empty collection, `FALSE` or 0.
+    crate::base::encoding::decode_prefix(&[0; 4096]).expect("zeros are a valid encoding of every generated type").0
+}
+
 /// Fails at compile time unless `generator`, the version of mpcal-build, equals the runtime's version.
 pub const fn assert_version(generator: &str) {
     let (ours, theirs) = (crate::VERSION.as_bytes(), generator.as_bytes());

@@ -41,6 +41,7 @@ mod operator;
 mod parameters;
 mod place;
 mod procedure;
+mod production;
 mod records;
 mod signature;
 mod slots;

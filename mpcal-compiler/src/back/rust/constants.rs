@@ -5,30 +5,73 @@ use quote::quote;
 
 use super::code::Scope;
 use super::expression::rust;
-use super::{EmittedOperator, Emitter};
-use crate::ir::resolved::{Constant, ConstantId, ExprKind, Literal};
+use super::names::ident;
+use super::{production, EmittedOperator, Emitter};
+use crate::base::fresh_name::fresh_snake_name;
+use crate::ir::resolved::{Constant, ConstantId, Expr, ExprKind, Literal};
 use crate::ir::types::Type;
 
-impl Emitter<'_> {
+/// A constant that has a field in `Constants`.
+pub(super) struct ConstantField<'m> {
+    pub(super) id: ConstantId,
+    pub(super) constant: &'m Constant,
+    pub(super) name: Ident,
+    pub(super) rust_type: TokenStream,
+}
+
+/// The names of the methods of `Constants` that leave out the checker-only constants.
+pub(super) struct ProductionMethods {
+    /// `for_production`, whose parameters are the [production fields](Emitter::production_fields).
+    pub(super) constructor: Ident,
+    /// `check_production`, the counterpart of `check`.
+    pub(super) check: Ident,
+    /// `production_identity`, the counterpart of `identity`.
+    pub(super) identity: Ident,
+}
+
+impl<'m> Emitter<'m> {
+    /// Returns the fields of `Constants`, in declaration order. A constant that is a model value needs no field: it
+    /// stands for itself.
+    pub(super) fn constant_fields(&self) -> Vec<ConstantField<'m>> {
+        let field = |(id, constant): (ConstantId, &'m Constant)| {
+            let is_replaced = self.model.is_closed && constant.replaced.is_some();
+            (self.model.constant_tag(id).is_none() && !is_replaced).then(|| ConstantField {
+                id,
+                constant,
+                name: self.operator_name(&constant.name),
+                rust_type: match constant.arity {
+                    0 => self.rust_type(&self.types.constants[id.index()]),
+                    _ => self.function_type(id),
+                },
+            })
+        };
+        (0..).map(ConstantId).zip(&self.model.constants).filter_map(field).collect()
+    }
+
+    /// Returns the fields of `Constants` that a production node uses, in declaration order.
+    pub(super) fn production_fields(&self) -> Vec<ConstantField<'m>> {
+        let used = production::used_constants(self.model, self.normal);
+        self.constant_fields().into_iter().filter(|field| used.contains(&field.id)).collect()
+    }
+
+    /// Returns the names of the production methods. An operator of the same name keeps that name, and the production
+    /// method gets a number.
+    pub(super) fn production_methods(&self) -> ProductionMethods {
+        let is_free = |name: &str| self.model.operators.iter().all(|o| self.names.operator(&o.name) != name);
+        let [constructor, check, identity] = ["for_production", "check_production", "production_identity"]
+            .map(|name| ident(&fresh_snake_name(name, is_free)));
+        ProductionMethods { constructor, check, identity }
+    }
+
     /// Generates `Constants` and the `const` items. Must run after all other code that calls operators, because only
     /// operators that have been used are included.
     pub(super) fn constants(&self) -> TokenStream {
-        let check = self.assumptions();
-        // A constant that is a model value needs no field: it stands for itself.
-        let free = |n: &usize| self.model.constant_tag(ConstantId(*n as u32)).is_none();
-        let is_replaced = |c: &Constant| self.model.is_closed && c.replaced.is_some();
-        let plain: Vec<_> =
-            self.model.constants.iter().enumerate().filter(|(n, c)| free(n) && !is_replaced(c)).collect();
-        let names = names_of(self, &plain);
-        let checked = self.checked_constructor(&plain, &names);
-        let types: Vec<_> = plain
-            .iter()
-            .map(|(n, c)| match c.arity {
-                0 => self.rust_type(&self.types.constants[*n]),
-                _ => self.function_type(ConstantId(*n as u32)),
-            })
-            .collect();
-        let docs: Vec<_> = plain.iter().map(|(_, c)| self.origin(&format!("`{}`", c.name), c.span)).collect();
+        let fields = self.constant_fields();
+        let check = self.assumptions(self.model.assumes.iter());
+        let checked = self.checked_constructor(&fields);
+        let production = self.production_items(&fields);
+        let (names, types): (Vec<_>, Vec<_>) = fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
+        let docs = fields.iter().map(|f| self.origin(&format!("`{}`", f.constant.name), f.constant.span));
         let mut ids: Vec<_> = self.operators.borrow().keys().copied().collect();
         ids.sort();
         let mut literals = Vec::new();
@@ -59,14 +102,14 @@ impl Emitter<'_> {
         }
         // A constant that is an operator is a function pointer, which can be neither serialized nor compared with a
         // peer's.
-        let (derives, identity) = if plain.iter().all(|(_, c)| c.arity == 0) {
+        let (derives, identity) = if fields.iter().all(|f| f.constant.arity == 0) {
             let derives = quote! {
                 #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
                 #[serde(crate = "rt::serde")]
             };
             (derives, quote!(rt::identity!(Constants);))
         } else {
-            let values = plain.iter().zip(&names).filter(|((_, c), _)| c.arity == 0).map(|(_, name)| name);
+            let values = fields.iter().filter(|f| f.constant.arity == 0).map(|f| &f.name);
             (quote!(#[derive(Clone, Debug)]), quote!(rt::identity!(Constants(#(#values),*));))
         };
         quote! {
@@ -79,7 +122,9 @@ impl Emitter<'_> {
             }
             impl Constants {
                 #checked
-                #check
+                /// Checks every `ASSUME` of the model, and returns an error for the first that does not hold.
+                pub fn check(&self) -> rt::Eval<()> { #check }
+                #production
                 #(#methods)*
             }
             #identity
@@ -89,15 +134,14 @@ impl Emitter<'_> {
     /// Generates `Constants::checked`, a constructor that uses the values from the TLC configuration. Constants that
     /// are operators become arguments of the constructor. Generates nothing if a constant that is not an operator has
     /// no value in the configuration.
-    fn checked_constructor(&self, constants: &[(usize, &Constant)], names: &[Ident]) -> TokenStream {
+    fn checked_constructor(&self, constants: &[ConstantField<'_>]) -> TokenStream {
         let (mut operators, mut fields) = (Vec::new(), Vec::new());
-        for ((n, c), name) in constants.iter().zip(names) {
-            if c.arity > 0 {
-                let function = self.function_type(ConstantId(*n as u32));
-                operators.push(quote!(#name: #function));
+        for ConstantField { id, constant, name, rust_type } in constants {
+            if constant.arity > 0 {
+                operators.push(quote!(#name: #rust_type));
                 fields.push(quote!(#name));
-            } else if let Some(given) = &c.given {
-                let value = self.literal(given, &self.types.constants[*n]);
+            } else if let Some(given) = &constant.given {
+                let value = self.literal(given, &self.types.constants[id.index()]);
                 fields.push(quote!(#name: #value));
             } else {
                 return quote!();
@@ -107,6 +151,58 @@ impl Emitter<'_> {
             /// Returns the constants from the model's TLC configuration.
             pub fn checked(#(#operators),*) -> Self {
                 Self { #(#fields),* }
+            }
+        }
+    }
+
+    /// Generates the [`ProductionMethods`].
+    fn production_items(&self, fields: &[ConstantField<'_>]) -> TokenStream {
+        let ProductionMethods { constructor, check, identity } = self.production_methods();
+        let used = self.production_fields();
+        let (used_fields, checker_only): (Vec<_>, Vec<_>) =
+            fields.iter().partition(|field| used.iter().any(|own| own.id == field.id));
+        let (names, types): (Vec<_>, Vec<_>) = used_fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
+        let defaults = checker_only.iter().map(|field| {
+            let (name, value) = (&field.name, self.checker_only_value(field));
+            quote!(#name: #value)
+        });
+        let is_production = |e: &&Expr| {
+            let mentioned = production::constants_of(self.model, vec![*e]);
+            checker_only.iter().all(|field| !mentioned.contains(&field.id))
+        };
+        let tests = self.assumptions(self.model.assumes.iter().flat_map(conjuncts).filter(is_production));
+        // Serde implements `Serialize` only for short tuples, so these nest. Nesting does not change the encoding.
+        let mut hashed: Vec<_> =
+            used.iter().filter(|f| f.constant.arity == 0).map(|f| &f.name).map(|name| quote!(&self.#name)).collect();
+        while hashed.len() > MAX_SERDE_TUPLE {
+            hashed = hashed.chunks(MAX_SERDE_TUPLE).map(|chunk| quote!((#(#chunk,)*))).collect();
+        }
+        quote! {
+            /// Creates the constants from those that production uses. The others are for the model checker only.
+            pub fn #constructor(#(#names: #types),*) -> Self {
+                Self { #(#names,)* #(#defaults,)* }
+            }
+
+            /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+            pub fn #check(&self) -> rt::Eval<()> { #tests }
+
+            /// Returns a fingerprint of the model and of the constants that production uses.
+            pub fn #identity(&self) -> rt::Identity {
+                rt::identity_of(MODEL_HASH, &(#(#hashed,)*))
+            }
+        }
+    }
+
+    /// Generates the value that a checker-only constant has in production: the configuration's, or else a placeholder.
+    fn checker_only_value(&self, ConstantField { id, constant, .. }: &ConstantField<'_>) -> TokenStream {
+        match &constant.given {
+            Some(given) => self.literal(given, &self.types.constants[id.index()]),
+            None if constant.arity == 0 => quote!(rt::placeholder()),
+            None if !self.types.constant_operators.contains_key(id) => quote!(()),
+            None => {
+                let ignored = (0..constant.arity).map(|_| quote!(_));
+                let message = format!("the checker-only operator {} has no definition", constant.name);
+                quote!(|#(#ignored),*| Err(rt::EvalError(#message.to_owned())))
             }
         }
     }
@@ -152,10 +248,10 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates `Constants::check`, which evaluates every `ASSUME` that can be compiled to Rust.
-    fn assumptions(&self) -> TokenStream {
+    /// Generates the body of a method that evaluates each of `assumptions` that can be compiled to Rust.
+    fn assumptions<'e>(&self, assumptions: impl Iterator<Item = &'e Expr>) -> TokenStream {
         let mut tests = Vec::new();
-        for e in &self.model.assumes {
+        for e in assumptions {
             let before = self.problems.borrow().len();
             let scope = Scope::of_constants(rust!(self));
             let test = self.owned(e, &Type::Bool, &scope);
@@ -168,16 +264,17 @@ impl Emitter<'_> {
             }
         }
         let last = tests.pop().unwrap_or(quote!(Ok(())));
-        quote! {
-            /// Checks every `ASSUME` of the model, and returns an error for the first that does not hold.
-            pub fn check(&self) -> rt::Eval<()> {
-                #(#tests?;)*
-                #last
-            }
-        }
+        quote!(#(#tests?;)* #last)
     }
 }
 
-fn names_of(cx: &Emitter<'_>, constants: &[(usize, &Constant)]) -> Vec<Ident> {
-    constants.iter().map(|(_, c)| cx.operator_name(&c.name)).collect()
+/// The length of the longest tuple that serde can serialize.
+const MAX_SERDE_TUPLE: usize = 16;
+
+/// Returns the operands of a possibly nested conjunction, or `e` itself if it is not a conjunction.
+fn conjuncts(e: &Expr) -> Vec<&Expr> {
+    match &e.kind {
+        ExprKind::And(operands) => operands.iter().flat_map(conjuncts).collect(),
+        _ => vec![e],
+    }
 }

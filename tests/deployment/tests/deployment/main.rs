@@ -1,1 +1,3 @@
 //! Tests of the path from a model to a running cluster.
+
+mod constants;
