@@ -315,3 +315,39 @@ fn a_block_without_processes_defines_every_action_of_next() {
     let calling = compilation("procedure P() { p: return; } { l: call P(); }");
     assert!(calling.tla().is_some_and(|tla| tla.contains("\nP == p\n")), "{:?}", calling.tla());
 }
+
+/// Compiles a module that extends `modules` and holds `block`, and returns its Rust. No back end may report anything.
+fn rust_of(modules: &str, block: &str) -> String {
+    let text = format!("---- MODULE m ----\nEXTENDS {modules}\nsender == 1\n(* --mpcal M {{ {block} }} *)\n====");
+    let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
+    let _ = (model.pluscal(), model.tla(), model.rust());
+    assert_eq!(model.report(false), "");
+    model.rust().unwrap().to_owned()
+}
+
+#[test]
+fn a_standard_macro_is_typed_for_each_variable_and_avoids_the_names_of_the_model() {
+    let rust = rust_of(
+        "Naturals, Sequences",
+        r#"import ReliableLink;
+           archetype ReliableLink(ref queue[_], ref other[_]) { a: queue[1] := sender; other[1] := TRUE; }
+           variables queue = [n \in {1} |-> <<>>], other = [n \in {1} |-> <<>>];
+           process (p = 1) == instance ReliableLink(ref queue[_], ref other[_])
+             mapping queue[_] via ReliableLink mapping other[_] via ReliableLink;"#,
+    );
+    assert!(rust.contains("pub use rt::standard::ReliableLink as ReliableLinkMapping;"), "{rust}");
+    assert!(rust.contains("type Write = i64;") && rust.contains("type Write = bool;"), "{rust}");
+}
+
+#[test]
+fn an_assertion_that_no_access_reaches_needs_no_module() {
+    let block = "import Timer; archetype A(ref t) { a: await t; } variables t = FALSE;
+                 process (p = 1) == instance A(ref t) mapping t via Timer;";
+    assert!(rust_of("Naturals", block).contains("pub use rt::standard::Timer;"));
+}
+
+#[test]
+fn import_is_not_a_reserved_word() {
+    let block = "variables x = 0, import = 1; process (p = 1) { a: import := import + x; }";
+    assert!(rust_of("Naturals", block).contains("pub import:"));
+}

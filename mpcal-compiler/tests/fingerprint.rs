@@ -159,3 +159,11 @@ fn the_id_of_a_seam_is_pinned_and_follows_its_modules() {
     assert_ne!(id(&edited(talk, "said.Asked", "Words"), base), original);
     assert_ne!(id(talk, &edited(base, "1..2", "1..3")), original);
 }
+
+#[test]
+fn the_arguments_of_a_mapping_macro_do_not_change_the_hash() {
+    let model = edited(MODEL, "mapping macro Link {", "import Timer; mapping macro Link(ref flag, Limit) {");
+    let model = edited(&model, "write { yield", "write { await Len($variable) < Limit; flag := TRUE; yield");
+    let model = edited(&model, "ref out) mapping net[_] via Link", "ref out) mapping net[_] via Link(ref crashed, 1)");
+    assert_eq!(hash(&edited(&model, "via Link;", "via Link(ref crashed, Spare + N);")), hash(MODEL));
+}

@@ -19,23 +19,17 @@ fn check(wrong: &str, advice: &str, right: &str) {
 }
 
 #[test]
-fn a_mapping_macro_keeps_its_state_in_the_mapped_variable() {
-    let rest = "archetype A(ref x) { a: x := x + 1; } process (p = 1) == instance A(ref v) mapping v via Lossy;";
-    let right = format!(
-        "mapping macro Lossy {{
-           read {{ yield $variable.value; }}
-           write {{
-             either {{ yield [$variable EXCEPT !.value = $value]; }}
-             or {{ await $variable.losses > 0; $variable.losses := $variable.losses - 1; }}
-           }}
-         }}
-         variables v = [value |-> 0, losses |-> 1]; {rest}"
-    );
+fn a_mapping_macro_takes_a_global_variable_as_a_parameter() {
     for statement in ["await losses > 0", "losses := 0"] {
-        let wrong = format!(
-            "mapping macro Lossy {{ read {{ yield $variable; }} write {{ {statement}; }} }} variables v = 0, losses = 1; {rest}"
-        );
-        check(&wrong, "write `$variable.losses` here", &right);
+        let model = |parameters: &str| {
+            format!(
+                "mapping macro Lossy{parameters} {{ read {{ yield $variable; }} write {{ {statement}; }} }}
+                 variables v = 0, losses = 1;
+                 archetype A(ref x) {{ a: x := x + 1; }}
+                 process (p = 1) == instance A(ref v) mapping v via Lossy{parameters};"
+            )
+        };
+        check(&model(""), "add a parameter `ref losses` to the mapping macro", &model("(ref losses)"));
     }
 }
 

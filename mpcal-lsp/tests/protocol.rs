@@ -401,6 +401,23 @@ fn completion_depends_on_the_context() {
 }
 
 #[test]
+fn imports_have_hover_and_completion_but_cannot_be_renamed() {
+    let text = LOCK.replacen("mapping macro", "import Crash, Timer;\n  mapping macro", 1);
+    let mut editor = Editor::with_model(&text);
+    let hover = editor.request_at("textDocument/hover", &text, "import Cr|ash", json!({}));
+    let hover = hover["contents"]["value"].as_str().unwrap();
+    assert!(hover.contains("mapping macro Crash(ref budget)") && hover.contains("Initial value:"), "{hover}");
+    let mut offered = |fragment| {
+        let items = editor.request_at("textDocument/completion", &text, fragment, json!({}));
+        items.as_array().unwrap().iter().map(|i| i["label"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+    };
+    assert_eq!(offered("via |Queue"), ["Crash", "Queue", "Timer"]);
+    assert!(offered("Crash, |Timer").contains(&"LossyLink".to_owned()));
+    let renamed = editor.request_at("textDocument/rename", &text, "import Cr|ash", json!({ "newName": "Fail" }));
+    assert_eq!(renamed, Value::Null);
+}
+
+#[test]
 fn a_model_has_inlay_hints_lenses_and_output() {
     let mut editor = Editor::with_model(LOCK);
     let everything = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 99, "character": 0 } });

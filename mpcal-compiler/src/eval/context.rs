@@ -68,6 +68,8 @@ pub(super) struct EvalContext<'r> {
     /// before the whole step. Each execution path therefore starts with a copy of this list in `old_values`. In any
     /// other evaluation, the list is empty.
     pub(super) step_start_values: Vec<(u16, Value)>,
+    /// `true` during trace validation. A real run has any number of faults, so the standard macros spend no budget.
+    pub(super) keeps_budgets: bool,
     /// The source locations at which execution paths blocked, or `None` if these locations are not collected.
     pub(super) blocked_at: Option<Vec<Span>>,
 }
@@ -102,6 +104,7 @@ impl<'r> EvalContext<'r> {
             forced_choice: None,
             old_values: Vec::new(),
             step_start_values: Vec::new(),
+            keeps_budgets: false,
             blocked_at: None,
         }
     }

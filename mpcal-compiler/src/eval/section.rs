@@ -63,7 +63,7 @@ impl Program {
     }
 
     /// Returns the transitions of a process like [`run`](Self::run), but skips paths that fail and tries at most
-    /// `max_paths` paths.
+    /// `max_paths` paths. Trace validation uses it to guess steps, so faults take nothing from their budgets.
     ///
     /// The returned flag is `true` if the limit was not reached, so that the list is complete.
     #[must_use]
@@ -76,6 +76,7 @@ impl Program {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return (Vec::new(), true) };
         let (mut run, mut transitions) = (EvalContext::new(self, globals.to_vec(), process.clone()), Vec::new());
         let mut remaining = max_paths;
+        run.keeps_budgets = true;
         run.each_path(globals, process, |run| {
             if remaining == 0 {
                 return ControlFlow::Break(());
@@ -108,7 +109,7 @@ impl Program {
             return (successors, matcher);
         };
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
-        run.matcher = matcher;
+        (run.keeps_budgets, run.matcher) = (matcher.is_some(), matcher);
         run.each_path(globals, process, |run| {
             let result = run.block(&section.block);
             match result.and_then(|()| run.check_logged_step(globals, process)) {
@@ -403,8 +404,7 @@ impl<'r> EvalContext<'r> {
                 let value = self.eval(value)?;
                 self.write(*span, *parameter, indices, value)?;
             }
-            // A real run may have any number of faults.
-            Step::Assign { variable, .. } if self.is_replaying() && self.program.model.is_budget(*variable) => {}
+            Step::Assign { variable, .. } if self.keeps_budgets && self.program.model.is_budget(*variable) => {}
             Step::Assign { variable, path, value, span, .. } => {
                 let value = self.eval(value)?;
                 let path = self.path(path)?;

@@ -278,12 +278,13 @@ impl Program {
 
     /// Returns `true` if `process` looks as if it had just started. `first` is the initial state of the same process.
     ///
-    /// The two states must have the same label and the same values of the archetype's local variables. The archetype's
-    /// parameters are not compared.
+    /// The two states must have the same label and the same values of the archetype's local variables. Durable
+    /// variables and the archetype's parameters are not compared.
     #[must_use]
     pub fn is_reset(&self, process: &Process, first: &Process) -> bool {
         let locals = &self.model.archetypes[self.model.processes[process.declaration].archetype.index()].locals;
-        process.pc == first.pc && locals.iter().all(|v| process.locals.get(v) == first.locals.get(v))
+        let mut volatile = locals.iter().filter(|v| !self.model.variable(**v).is_durable);
+        process.pc == first.pc && volatile.all(|v| process.locals.get(v) == first.locals.get(v))
     }
 
     /// Returns the indices of the global variables that a process accesses through `ref` parameters without a mapping
@@ -315,6 +316,7 @@ impl Program {
         let is_open = |used: &ResolvedAccess<'_>| matches!(self.location(used.variable), VariableLocation::Global(at) if open[at as usize]);
         let (mut alternatives, mut is_complete) = (vec![(globals.to_vec(), Effects::default())], true);
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
+        run.keeps_budgets = true;
         // Operators in mapping macros see the values from before the step.
         run.step_start_values = (0..).zip(globals.iter().cloned()).collect();
         for used in self.resolve_accesses(process, accesses).filter(|used| !is_open(used) || used.mapping.is_some()) {
@@ -428,11 +430,6 @@ impl<'r> EvalContext<'r> {
             }
         }
         Ok(changed)
-    }
-
-    /// Returns `true` in a mapping macro during either phase of trace validation.
-    pub(super) fn is_replaying(&self) -> bool {
-        self.mapped.is_some() && (self.matcher.is_some() || !self.step_start_values.is_empty())
     }
 
     /// Checks a finished execution path through a critical section against the reads and writes that the running system

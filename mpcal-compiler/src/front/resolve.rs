@@ -15,6 +15,7 @@ mod properties;
 mod restart;
 mod specification;
 mod stmt;
+mod usage;
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,6 +1,6 @@
-//! Code generation for the global variables that a mapping macro reaches through its arguments.
+//! Code generation for the global variables of a mapping macro: the one that it maps, and those in its arguments.
 //!
-//! The macro's in-memory resource has a field for each of these variables, besides the one that it maps.
+//! The macro's in-memory resource has a field for each of these variables.
 
 use std::collections::BTreeSet;
 
@@ -79,6 +79,24 @@ impl Emitter<'_> {
         }
     }
 
+    /// Generates an assignment to `$variable` inside a mapping macro. A non-empty `path` selects the element or field
+    /// to assign, as in `$variable[i].f := e`.
+    pub(super) fn assign_mapped(&self, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
+        let Some(mapped) = &scope.mapped else { return quote!() };
+        let (variable, ty, new) = (&mapped.variable, &mapped.stored, &self.temporaries.new);
+        if path.is_empty() {
+            return mapped.store(&self.owned(value, ty, scope));
+        }
+        let start = match mapped.is_slot {
+            true => Lvalue::behind(rust!(#variable.get_mut()).tried(), ty),
+            false => Lvalue::named(rust!(#variable), ty),
+        };
+        let target = self.place_of(start, path, scope);
+        let value = self.owned(value, &target.ty, scope);
+        let place = target.write;
+        quote!(let #new = #value; #place = #new;)
+    }
+
     /// Generates a mapping macro's assignment to a global variable, or to the part of it at `path`.
     pub(super) fn assign_global(&self, global: VariableId, path: &[PathStep], e: &Expr, scope: &Scope) -> TokenStream {
         let (field, new) = (self.global_field(global), &self.temporaries.new);
@@ -111,7 +129,7 @@ impl Emitter<'_> {
         quote! {
             impl #name {
                 /// Creates a resource that runs the mapping macro on the in-memory `variable`. The last parameters are
-                /// the global variables in the macro's arguments.
+                /// the global variables that the macro's arguments use, in the order of their declarations.
                 pub fn new(
                     variable: &rt::Shared<#whole>,
                     constants: &::std::sync::Arc<Constants>,

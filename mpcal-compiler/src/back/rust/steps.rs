@@ -326,24 +326,6 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates an assignment to `$variable` inside a mapping macro. A non-empty `path` selects the element or field
-    /// to assign, as in `$variable[i].f := e`.
-    fn assign_mapped(&self, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
-        let Some(mapped) = &scope.mapped else { return quote!() };
-        let (variable, ty, new) = (&mapped.variable, &mapped.stored, &self.temporaries.new);
-        if path.is_empty() {
-            return mapped.store(&self.owned(value, ty, scope));
-        }
-        let start = match mapped.is_slot {
-            true => Lvalue::behind(rust!(#variable.get_mut()).tried(), ty),
-            false => Lvalue::named(rust!(#variable), ty),
-        };
-        let target = self.place_of(start, path, scope);
-        let value = self.owned(value, &target.ty, scope);
-        let place = target.write;
-        quote!(let #new = #value; #place = #new;)
-    }
-
     fn branch(&self, c: &Expr, a: &[Step], b: &[Step], context: &StepContext<'_>, scope: &Scope) -> TokenStream {
         let emit = |steps: &[Step], s: &Scope| self.branch_steps(steps, context, s);
         if let Some(branches) = self.variant_steps(c, (a, b), &emit, scope) {

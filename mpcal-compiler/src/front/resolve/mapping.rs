@@ -11,6 +11,7 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use super::usage::Usage;
 use super::{passed, stmt, MappingSide, Resolver, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
@@ -26,8 +27,8 @@ use crate::syntax::ast::{self, Block, Name, RESTART};
 pub(super) struct Macros {
     /// The syntax tree of each declared or imported macro, by id.
     declarations: Vec<Rc<ast::MappingMacro>>,
-    /// The expansions so far, by their template and the text of their clause. Equal clauses share an expansion.
-    expansions: HashMap<(MappingMacroId, Vec<String>), MappingMacroId>,
+    /// The expansions so far, by their template, number of `[_]` and arguments. Equal clauses share an expansion.
+    expansions: HashMap<(MappingMacroId, usize, Vec<String>), MappingMacroId>,
     /// The standard macro whose body is being resolved, with the `via` clause that uses it. The module's own names are
     /// invisible in such a body.
     pub(super) in_standard: Option<(Standard, Span)>,
@@ -153,15 +154,27 @@ impl Resolver<'_, '_> {
         self.expr(argument)
     }
 
-    /// Reports that the standard macro being resolved needs a module that the model does not extend. Returns `false`,
-    /// and reports nothing, outside a standard macro.
-    pub(super) fn report_module_of_standard(&mut self, module: &str) -> bool {
-        let Some((standard, via)) = self.macros.in_standard else { return false };
-        let error =
-            Diagnostic::error("unknown-operator", via, format!("`{}` needs the module {module}", standard.name()))
-                .because("the translation of this macro uses its operators");
+    /// Reports that a standard macro needs a module that the model does not extend. `via` is the macro's clause.
+    pub(super) fn report_module_of_standard(&mut self, (standard, via): (Standard, Span), module: &str) {
+        let message = format!("`{}` needs the module {module}", standard.name());
+        let error = Diagnostic::error("unknown-operator", via, message)
+            .because("the translation of this macro uses its operators");
         self.out.push(self.should_extend(error, module));
-        true
+    }
+
+    /// Requires the module TLC if an access to `parameter` runs an `assert` of the standard macro `id`. Most of these
+    /// assertions forbid a read or a write, and so appear in no translation.
+    fn require_assert(&mut self, id: MappingMacroId, parameter: VariableId) {
+        let m = &self.model.mapping_macros[id.index()];
+        let Some(standard) = m.standard.filter(|_| !self.extends("TLC")) else { return };
+        let Some(archetype) = self.model.archetypes.iter().find(|a| a.parameters.contains(&parameter)) else { return };
+        let (usage, mut asserts) = (Usage::of(&self.model, &archetype.body, parameter), false);
+        for (is_used, body) in [(usage.is_read, &m.read), (usage.is_assigned, &m.write)] {
+            stmt::each_inside(body, &mut |s| asserts |= is_used && matches!(s.kind, StmtKind::Assert(_)));
+        }
+        if asserts {
+            self.report_module_of_standard((standard, m.span), "TLC");
+        }
     }
 
     /// Returns the macro that a `mapping` clause applies to `mapped`, the argument of an instance.
@@ -180,7 +193,7 @@ impl Resolver<'_, '_> {
             ast::Argument::Ref(name, _) => name.text.to_string(),
             ast::Argument::Value(e) => self.source.file(e.span).aligned(e.span),
         };
-        let key = (template.declaration, mapping.arguments.iter().chain([mapped]).map(text).collect());
+        let key = (template.declaration, mapping.indices, mapping.arguments.iter().chain([mapped]).map(text).collect());
         if let Some(known) = self.macros.expansions.get(&key) {
             return Some(*known);
         }
@@ -308,6 +321,7 @@ impl Resolver<'_, '_> {
             return;
         };
         let Some(found) = self.applied_macro(mapping, &instance.arguments[at]) else { return };
+        self.require_assert(found, parameters[at]);
         let parameter = self.model.variable(parameters[at]).clone();
         match parameter.kind {
             VariableKind::Ref(count) if count == mapping.indices => {}

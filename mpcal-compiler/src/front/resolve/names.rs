@@ -96,7 +96,8 @@ impl Resolver<'_, '_> {
     }
 
     fn missing_module(&mut self, op: &Operator, span: Span) -> ExprKind {
-        if self.report_module_of_standard(op.module) {
+        if let Some(standard) = self.macros.in_standard {
+            self.report_module_of_standard(standard, op.module);
             return ExprKind::DefaultInit;
         }
         let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{}` is not defined here", op.name))

@@ -4,6 +4,7 @@
 //! The initial values of parameters come from the instances, so expansion runs after all processes are resolved. Until
 //! then, the statement is a `goto` to [`PLACEHOLDER`].
 
+use super::usage::Usage;
 use super::{stmt, Resolver};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
@@ -76,41 +77,6 @@ fn first_label(body: &[Stmt]) -> Option<Symbol> {
     }
 }
 
-/// The way in which a body and its callees use a parameter.
-#[derive(Default)]
-struct Usage {
-    /// `true` if the parameter is accessed with `self` as its first index.
-    has_own_entry: bool,
-    is_assigned: bool,
-}
-
-impl Usage {
-    fn add(&mut self, model: &Model, body: &[Stmt], parameter: VariableId, visited: &mut Vec<VariableId>) {
-        let is_own = |id: VariableId, indices: &[Expr]| {
-            id == parameter && matches!(indices.first(), Some(Expr { kind: ExprKind::SelfId, .. }))
-        };
-        let is_own_read = |e: &Expr| matches!(&e.kind, ExprKind::Read(id, indices) if is_own(*id, indices));
-        stmt::each_expr_inside(body, &mut |e| self.has_own_entry |= e.any(&mut |e| is_own_read(e)));
-        stmt::each_inside(body, &mut |s| match &s.kind {
-            StmtKind::Assign(list) => list.iter().for_each(|(target, _)| {
-                self.has_own_entry |= matches!(target, Target::Write(id, indices) if is_own(*id, indices));
-                self.is_assigned |=
-                    matches!(target, Target::Write(id, _) | Target::Variable(id, _) if *id == parameter);
-            }),
-            StmtKind::Call(callee, arguments) => {
-                let callee = &model.procedures[callee.index()];
-                for (inner, argument) in callee.parameters.iter().zip(arguments) {
-                    if matches!(argument, Argument::Ref(id, ..) if *id == parameter) && !visited.contains(inner) {
-                        visited.push(*inner);
-                        self.add(model, &callee.body, *inner, visited);
-                    }
-                }
-            }
-            _ => {}
-        });
-    }
-}
-
 /// The builder of the assignments for one `restart()`, which is at `span`.
 struct Restarter<'r> {
     model: &'r mut Model,
@@ -160,8 +126,7 @@ impl Restarter<'_> {
     fn reset_parameter(&mut self, n: usize, archetype: &Archetype, at: usize) -> Option<Stmt> {
         let parameter = archetype.parameters[at];
         let kind = self.model.variable(parameter).kind;
-        let mut usage = Usage::default();
-        usage.add(self.model, &archetype.body, parameter, &mut Vec::new());
+        let usage = Usage::of(self.model, &archetype.body, parameter);
         let is_own = match kind {
             VariableKind::Ref(1..) => usage.has_own_entry,
             VariableKind::Ref(0) => usage.is_assigned,

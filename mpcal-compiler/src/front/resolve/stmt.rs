@@ -247,7 +247,8 @@ impl Resolver<'_, '_> {
     /// Reports an error if a statement needs a standard module that the model does not extend. For example, `assert`
     /// translates to the operator `Assert`, which needs `EXTENDS TLC`. `word` is the statement's keyword.
     fn require_module(&mut self, word: &str, operator: &str, module: &str, span: Span) {
-        if self.has_processes && !self.extends(module) && !self.report_module_of_standard(module) {
+        // `require_assert` covers the standard macros.
+        if self.has_processes && !self.extends(module) && self.macros.in_standard.is_none() {
             let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{word}` needs the module {module}"))
                 .because(format!("the translator writes `{operator}` for it"));
             self.out.push(self.should_extend(diagnostic, module));

@@ -1,0 +1,50 @@
+//! An analysis of the ways in which an archetype accesses one of its parameters.
+
+use super::stmt;
+use crate::ir::resolved::{Argument, Expr, ExprKind, Model, Stmt, StmtKind, Target, VariableId};
+
+/// The way in which a body and its callees use a parameter.
+#[derive(Default)]
+pub(super) struct Usage {
+    /// `true` if the parameter is accessed with `self` as its first index.
+    pub(super) has_own_entry: bool,
+    pub(super) is_read: bool,
+    pub(super) is_assigned: bool,
+}
+
+impl Usage {
+    /// Returns the usage of `parameter` in `body`.
+    pub(super) fn of(model: &Model, body: &[Stmt], parameter: VariableId) -> Self {
+        let mut usage = Self::default();
+        usage.add(model, body, parameter, &mut Vec::new());
+        usage
+    }
+
+    fn add(&mut self, model: &Model, body: &[Stmt], parameter: VariableId, visited: &mut Vec<VariableId>) {
+        let is_own = |id: VariableId, indices: &[Expr]| {
+            id == parameter && matches!(indices.first(), Some(Expr { kind: ExprKind::SelfId, .. }))
+        };
+        let is_own_read = |e: &Expr| matches!(&e.kind, ExprKind::Read(id, indices) if is_own(*id, indices));
+        stmt::each_expr_inside(body, &mut |e| self.has_own_entry |= e.any(&mut |e| is_own_read(e)));
+        let is_read = |e: &Expr| matches!(e.kind, ExprKind::Read(id, _) if id == parameter);
+        stmt::each_expr_inside(body, &mut |e| self.is_read |= e.any(&mut |e| is_read(e)));
+        stmt::each_inside(body, &mut |s| match &s.kind {
+            StmtKind::Assign(list) => list.iter().for_each(|(target, _)| {
+                self.has_own_entry |= matches!(target, Target::Write(id, indices) if is_own(*id, indices));
+                self.is_assigned |=
+                    matches!(target, Target::Write(id, _) | Target::Variable(id, _) if *id == parameter);
+            }),
+            StmtKind::Call(callee, arguments) => {
+                let callee = &model.procedures[callee.index()];
+                for (inner, argument) in callee.parameters.iter().zip(arguments) {
+                    if matches!(argument, Argument::Ref(id, ..) if *id == parameter) && !visited.contains(inner) {
+                        visited.push(*inner);
+                        self.add(model, &callee.body, *inner, visited);
+                    }
+                }
+            }
+            _ => {}
+        });
+    }
+}
+
