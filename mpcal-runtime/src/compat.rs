@@ -1,11 +1,12 @@
 //! Backward compatibility with programs and clusters of earlier releases. The upgrade guide has the details.
 //!
-//! * [`IdentityAs`] lets a node join a cluster that was built with commit b166118.
+//! * [`IdentityAs`] and [`allow_wire_5`] let a node join a cluster that was built with commit b166118.
 //! * The feature `runtime`, `Driver::durable` and the `builder` of generated archetypes serve programs that were
 //!   written against commit 8b4ce3d.
 
 use std::io;
 
+pub use crate::resource::wire5::{allow_wire_5, is_wire_5_allowed};
 use crate::wal::Wal;
 use crate::{AccessRecorder, Archetype, Driver, Identity, MappingMacro, Stepper};
 

@@ -52,8 +52,8 @@ pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::{disk, read_to_string};
 pub use self::disk::{Access, Disk, DiskFile};
 use self::inspection::Inspection;
+pub(crate) use self::network::{log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
-pub(crate) use self::network::{HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 use self::os::Os;
 
 /// A boxed future that can be sent to another thread.

@@ -43,7 +43,8 @@ pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor}
 pub use net::mailbox::Tls;
 pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
 pub use net::peers::Peers;
-pub use net::secret::Secret;
+pub use net::secret::{FrameKey, Secret};
 #[cfg(feature = "signatures")]
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};
+pub(crate) use net::wire5;
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

@@ -57,7 +57,7 @@ use self::log_file::{LogFile, Observer};
 use self::read::LogContents;
 use self::record::RecordBody;
 use self::schema::Migrations;
-pub(crate) use self::schema::{Converter, Layout, ResourceTypes, PAYLOAD};
+pub(crate) use self::schema::{resolve, Converter, Layout, ResourceTypes, PAYLOAD};
 pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};

@@ -167,7 +167,8 @@ async fn run_session(
     address: SocketAddr,
     script: impl FnOnce(&dyn Fn(&[u8]) -> Vec<u8>) -> Vec<Vec<u8>>,
 ) -> Option<Vec<u8>> {
-    let nonce = [7; 16];
+    // The nonce starts with the marker of wire version 6.
+    let nonce = *b"MPC6 not random.";
     let mut stream = attack(address, &[&b"\0\0\0\x16\0MPCL"[..], &nonce, b"\0"].concat()).await?;
     let mut challenge = [0; 21];
     stream.read_exact(&mut challenge).await.ok()?;
@@ -189,8 +190,8 @@ async fn run_session(
     Some(response)
 }
 
-/// The handshake metadata of a peer that has no mailboxes.
-const INTRODUCTION: [u8; 12] = [5, 0, 0, 42, 0, 0, 1, 100, 8, 8, 127, 0];
+/// The handshake metadata of a peer that has no mailboxes, no schema and no secret.
+const INTRODUCTION: [u8; 17] = [6, 0, 0, 42, 0, 0, 1, 100, 8, 8, 127, 0, 0, 0, 0, 0, 0];
 /// A `Resume` frame that lists no received messages.
 const RESUME: &[u8] = &[4, 0];
 

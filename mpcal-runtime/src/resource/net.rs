@@ -6,3 +6,4 @@ pub(crate) mod peers;
 pub(crate) mod secret;
 #[cfg(feature = "signatures")]
 pub(crate) mod signed;
+pub(crate) mod wire5;

@@ -10,7 +10,7 @@
 
 mod layout;
 mod replay;
-mod resolve;
+pub(crate) mod resolve;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +20,6 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::layout::Layout;
-use self::resolve::resolve;
 use super::content::ResourceContent;
 use super::format2::{as_in_format_2, has_dynamic_part};
 use crate::base::encoding::{decode, decode_dynamic, encode, take_dynamic};
@@ -252,7 +251,7 @@ impl Converter<'_> {
         }
         let schema = self.types.current.schemas[index].as_ref();
         let schema = schema.ok_or_else(|| self.unsupported(index, "the new type has no schema"))?;
-        resolve(schema, &value, initial).map_err(|mismatch| self.refusal(index, &mismatch.to_string()))
+        resolve::resolve(schema, &value, initial).map_err(|mismatch| self.refusal(index, &mismatch.to_string()))
     }
 
     /// Runs the pending migrations on a stored `value`, in order. A migration is pending if its version is higher than
@@ -319,7 +318,7 @@ fn typed<T: Data>(schema: Option<&Schema>, value: &Value, initial: Option<&Value
     match schema {
         None | Some(Schema::Value) => T::from_value(value).map_err(|error| error.0),
         Some(schema) => {
-            let bytes = resolve(schema, value, initial).map_err(|mismatch| mismatch.to_string())?;
+            let bytes = resolve::resolve(schema, value, initial).map_err(|mismatch| mismatch.to_string())?;
             decode(&bytes).ok_or_else(|| format!("`{}` does not match its own schema", std::any::type_name::<T>()))
         }
     }

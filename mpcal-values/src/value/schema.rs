@@ -54,7 +54,7 @@ pub struct Shape {
     /// A cached map from each field name to the index of the field's value. All records that are decoded with this
     /// schema share the map. It is built when the first one is decoded.
     positions: OnceLock<Sorted<Value, usize>>,
-    defaults: Vec<(&'static str, Value)>,
+    defaults: Vec<(String, Value)>,
 }
 
 impl Shape {
@@ -96,10 +96,20 @@ impl Schema {
     #[must_use]
     pub fn with_defaults(self, defaults: &[(&'static str, Value)]) -> Self {
         match self {
-            Self::Record(fields, shape) => Self::Record(fields, Shape { defaults: defaults.to_vec(), ..shape }),
+            Self::Record(fields, shape) => {
+                let defaults = defaults.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
+                Self::Record(fields, Shape { defaults, ..shape })
+            }
             Self::OneOf(variants) => Self::OneOf(variants.into_iter().map(|v| v.with_defaults(defaults)).collect()),
             Self::Value | Self::Bool | Self::Int | Self::Str | Self::Model | Self::Constant(_) => self,
             Self::Seq(_) | Self::Set(_) | Self::Function(_) | Self::Tuple(_) => self,
+        }
+    }
+
+    /// Replaces the default values of a record's fields. Does nothing if this schema does not describe a record.
+    pub fn set_defaults(&mut self, defaults: Vec<(String, Value)>) {
+        if let Self::Record(_, shape) = self {
+            shape.defaults = defaults;
         }
     }
 

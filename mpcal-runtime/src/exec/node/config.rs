@@ -132,6 +132,7 @@ struct Settings {
     reconnect_after: Option<Duration>,
     secret_file: Option<Spanned<PathBuf>>,
     secret_epoch: Option<Spanned<u64>>,
+    allow_wire_5: bool,
     #[cfg(feature = "tls")]
     tls: Option<Spanned<TlsFiles>>,
 }
@@ -278,6 +279,7 @@ fn look_up(text: &str) -> Result<SocketAddr, String> {
 impl Settings {
     fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
         let default = MailboxConfig::default();
+        let default = if self.allow_wire_5 { default.allow_wire_5() } else { default };
         let secret = match self.secret_file {
             None => match self.secret_epoch {
                 None => None,

@@ -55,8 +55,15 @@
 //! unauthorized, the node logs the problem and closes only that connection. Frames, queues, connections, sessions and
 //! the duration of a handshake are all bounded.
 //!
-//! With a [`secret`](MailboxConfig::secret), both sides authenticate before exchanging any other data. The secret
-//! neither encrypts nor authenticates the messages themselves; use TLS (feature `tls`) for that.
+//! With a [`secret`](MailboxConfig::secret), both sides authenticate before exchanging any other data. Every later
+//! frame is authenticated too, so a modified, replayed or reordered frame closes the connection. The secret does not
+//! encrypt messages; use TLS (feature `tls`) for that.
+//!
+//! # Different message types
+//!
+//! If a peer has another version of the message type, each message is converted by the names of its fields and
+//! variants. A message that the peer's type cannot hold waits, with all later messages to that mailbox, until the peer
+//! is upgraded. With relaxed delivery, it is dropped instead.
 
 mod builder;
 mod connection;
@@ -68,10 +75,12 @@ mod notify;
 mod outbox;
 pub(in crate::resource) mod persistence;
 mod routes;
+mod schema;
 mod session;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
+mod versions;
 mod wire;
 
 pub use self::builder::MailboxesBuilder;
@@ -173,9 +182,9 @@ pub struct MailboxConfig {
     /// The identity of this node's model and constants, as returned by `identity` on the generated `Constants`.
     pub model: Identity,
     /// The hashes of other models that are compatible with this one. A node that runs one of these models may connect,
-    /// whatever the values of its constants.
+    /// whatever the values of its constants. It suffices that one of two nodes lists the other.
     pub compatible: Vec<u64>,
-    /// The shared secret that authenticates peers. Default: `None`, which lets any peer connect.
+    /// The shared secret that authenticates peers and frames. Default: `None`, which lets any peer connect.
     pub secret: Option<Secret>,
     /// The mutual TLS settings, which encrypt connections and admit only peers with a valid certificate. Default:
     /// `None`.

@@ -1,9 +1,16 @@
-//! The cluster's shared secret, and message authentication with HMAC-SHA-256.
+//! The cluster's shared secret, message authentication with HMAC-SHA-256, and the derivation of session keys.
+
+#[cfg(feature = "swim")]
+pub(super) mod datagrams;
+mod records;
 
 use std::fmt;
 
+use hkdf::HkdfExtract;
 use hmac::{Hmac, KeyInit, Mac};
-use sha2::Sha256;
+use sha2::{Digest, Sha256};
+
+pub use self::records::FrameKey;
 
 /// A secret shared by the members of a cluster, which they use to authenticate each other.
 ///
@@ -52,6 +59,30 @@ impl Secret {
     #[must_use]
     pub fn verify(&self, parts: &[&[u8]], tag: &[u8; 32]) -> bool {
         self.mac(parts).verify_slice(tag).is_ok()
+    }
+
+    /// Derives the keys of one connection with HKDF-SHA-256 (RFC 5869). The first key authenticates the frames of the
+    /// connecting side, and the second those of the accepting side.
+    ///
+    /// `protocol` names the protocol and its version. `transcript` lists the fields of the handshake, which must include
+    /// a fresh nonce from each side. The sides get the same keys only if they agree on all of these, on the secret and
+    /// on its epoch.
+    #[must_use]
+    pub fn frame_keys(&self, protocol: &str, transcript: &[&[u8]]) -> [FrameKey; 2] {
+        let mut salt = Sha256::new_with_prefix(self.epoch.to_be_bytes());
+        for part in transcript {
+            salt.update((part.len() as u64).to_be_bytes());
+            salt.update(part);
+        }
+        let mut extract = HkdfExtract::<Sha256>::new(Some(&salt.finalize()));
+        extract.input_ikm(&self.key);
+        let (_, hkdf) = extract.finalize();
+        ["connects", "accepts "].map(|role| {
+            let mut key = [0; 32];
+            let info = [role.as_bytes(), protocol.as_bytes()];
+            hkdf.expand_multi_info(&info, &mut key).expect("HKDF can produce 32 bytes");
+            FrameKey::new(&key)
+        })
     }
 
     fn mac(&self, parts: &[&[u8]]) -> Hmac<Sha256> {

@@ -1,10 +1,11 @@
-//! Schema resolution by name.
+//! Schema resolution by name, for stored values and for messages to a node of another version.
 //!
 //! The input is a dynamic value and the reader's schema. The output is the value in that schema's encoding, or the
 //! first part that does not fit. The result equals the input except for added record fields, so no data is lost: a
 //! field or variant that the reader lacks is a mismatch.
 
 use std::fmt;
+use std::ops::Range;
 
 use crate::base::encoding::encode_into;
 use crate::value::{Atom, Schema, Value};
@@ -13,7 +14,7 @@ use crate::value::{Atom, Schema, Value};
 const SHOWN_LENGTH: usize = 200;
 
 /// An error in converting a stored value to a new type. It says which part of the value does not fit the type, and why.
-pub(super) struct Mismatch {
+pub(crate) struct Mismatch {
     /// The location of the offending part within the value, as field accesses and indices, innermost first. An error
     /// message shows them outermost first.
     path: Vec<String>,
@@ -56,34 +57,57 @@ fn shortened(value: &Value) -> String {
 ///
 /// If a record in `value` lacks a field, the field takes its annotated default. If there is no default, the field is
 /// copied from the corresponding record in `initial`.
-pub(super) fn resolve(schema: &Schema, value: &Value, initial: Option<&Value>) -> Result<Vec<u8>, Mismatch> {
-    let mut out = Vec::new();
+pub(crate) fn resolve(schema: &Schema, value: &Value, initial: Option<&Value>) -> Result<Vec<u8>, Mismatch> {
+    let mut out = Output { bytes: Vec::new(), limit: usize::MAX };
     write(schema, value, initial, &mut out)?;
-    Ok(out)
+    Ok(out.bytes)
 }
 
-fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Vec<u8>) -> Result<(), Mismatch> {
+/// Like [`resolve`], but fails as soon as the encoding exceeds `limit` bytes. A peer's defaults could otherwise
+/// inflate a small value without bound.
+pub(crate) fn resolve_bounded(schema: &Schema, value: &Value, limit: usize) -> Result<Vec<u8>, Mismatch> {
+    let mut out = Output { bytes: Vec::new(), limit };
+    write(schema, value, None, &mut out)?;
+    out.check_size()?;
+    Ok(out.bytes)
+}
+
+struct Output {
+    bytes: Vec<u8>,
+    limit: usize,
+}
+
+impl Output {
+    fn check_size(&self) -> Result<(), Mismatch> {
+        if self.bytes.len() > self.limit {
+            return Err(Mismatch::new(format!("the converted value exceeds {} bytes", self.limit)));
+        }
+        Ok(())
+    }
+}
+
+fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Output) -> Result<(), Mismatch> {
+    out.check_size()?;
     if !has_kind(schema, value) {
         return Err(Mismatch::wrong_type(schema, value));
     }
     match (schema, value) {
-        (Schema::Value, _) => encode_into(out, value),
+        (Schema::Value, _) => encode_into(&mut out.bytes, value),
         (Schema::Constant(_), _) => {}
         (Schema::OneOf(variants), _) => write_variant(schema, variants, value, initial, out)?,
         (Schema::Record(fields, _), _) => write_record(schema, fields, value, initial, out)?,
-        (Schema::Bool, Value::Bool(b)) => encode_into(out, b),
-        (Schema::Int, Value::Int(n)) => encode_into(out, n),
-        (Schema::Str, Value::Str(text)) => encode_into(out, text),
-        (Schema::Model, Value::Model(name)) => encode_into(out, &Atom::new(name.as_str())),
+        (Schema::Bool, Value::Bool(b)) => encode_into(&mut out.bytes, b),
+        (Schema::Int, Value::Int(n)) => encode_into(&mut out.bytes, n),
+        (Schema::Str, Value::Str(text)) => encode_into(&mut out.bytes, text),
+        (Schema::Model, Value::Model(name)) => encode_into(&mut out.bytes, &Atom::new(name.as_str())),
         (Schema::Set(element), Value::Set(set)) => {
-            encode_into(out, &(set.len() as u64));
-            let encoded = set.iter().map(|value| resolve(element, value, None));
+            encode_into(&mut out.bytes, &(set.len() as u64));
+            let encoded = set.iter().map(|value| write_key(element, value, out));
             let encoded: Vec<_> = encoded.collect::<Result<_, _>>().map_err(|m| m.within("{_}".to_owned()))?;
-            check_distinct(&encoded)?;
-            out.extend(encoded.into_iter().flatten());
+            check_distinct(&encoded, out)?;
         }
         (Schema::Seq(item), _) => {
-            encode_into(out, &(entry_count(value) as u64));
+            encode_into(&mut out.bytes, &(entry_count(value) as u64));
             entries(value).try_for_each(|(key, value)| write_entry(item, &key, value, initial, out))?;
         }
         (Schema::Tuple(items), _) => {
@@ -91,15 +115,13 @@ fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Vec<
             pairs.try_for_each(|(item, (key, value))| write_entry(item, &key, value, initial, out))?;
         }
         (Schema::Function(both), _) => {
-            encode_into(out, &(entry_count(value) as u64));
+            encode_into(&mut out.bytes, &(entry_count(value) as u64));
             let mut keys = Vec::new();
             for (key, value) in entries(value) {
-                let encoded = resolve(&both.0, &key, None).map_err(|m| m.within("[_]".to_owned()))?;
-                out.extend(&encoded);
-                keys.push(encoded);
+                keys.push(write_key(&both.0, &key, out).map_err(|m| m.within("[_]".to_owned()))?);
                 write_entry(&both.1, &key, value, initial, out)?;
             }
-            check_distinct(&keys)?;
+            check_distinct(&keys, out)?;
         }
         (Schema::Bool | Schema::Int | Schema::Str | Schema::Model | Schema::Set(_), _) => {
             return Err(Mismatch::wrong_type(schema, value));
@@ -108,12 +130,19 @@ fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Vec<
     Ok(())
 }
 
-/// Checks that a migrated set or function has no duplicates. `encoded` holds the set's elements or the function's keys,
-/// after migration.
+/// Writes a set's element or a function's key, and returns its location in `out`.
+fn write_key(schema: &Schema, key: &Value, out: &mut Output) -> Result<Range<usize>, Mismatch> {
+    let start = out.bytes.len();
+    write(schema, key, None, out)?;
+    Ok(start..out.bytes.len())
+}
+
+/// Checks that a migrated set or function has no duplicates. `keys` locates the set's elements or the function's keys
+/// in `out`.
 ///
 /// Duplicates can arise because migration fills in missing record fields, which can make two different records equal.
-fn check_distinct(encoded: &[Vec<u8>]) -> Result<(), Mismatch> {
-    let mut sorted: Vec<_> = encoded.iter().collect();
+fn check_distinct(keys: &[Range<usize>], out: &Output) -> Result<(), Mismatch> {
+    let mut sorted: Vec<_> = keys.iter().map(|key| &out.bytes[key.clone()]).collect();
     sorted.sort_unstable();
     if sorted.windows(2).any(|pair| pair[0] == pair[1]) {
         return Err(Mismatch::new("two elements or arguments become equal once their new fields are added".to_owned()));
@@ -126,7 +155,7 @@ fn write_entry(
     key: &Value,
     value: &Value,
     initial: Option<&Value>,
-    out: &mut Vec<u8>,
+    out: &mut Output,
 ) -> Result<(), Mismatch> {
     let initial = initial.and_then(|initial| entry(initial, key));
     write(schema, value, initial, out).map_err(|m| m.within(format!("[{}]", shortened(key))))
@@ -137,7 +166,7 @@ fn write_record(
     fields: &[(String, Schema)],
     value: &Value,
     initial: Option<&Value>,
-    out: &mut Vec<u8>,
+    out: &mut Output,
 ) -> Result<(), Mismatch> {
     if let Some(name) = removed_field(fields, value) {
         return Err(Mismatch::new(format!("the stored field {name} is not in the new type")));
@@ -164,7 +193,7 @@ fn write_variant(
     variants: &[Schema],
     value: &Value,
     initial: Option<&Value>,
-    out: &mut Vec<u8>,
+    out: &mut Output,
 ) -> Result<(), Mismatch> {
     let mut candidates: Vec<(Fit, u32, &Schema)> = (0..)
         .zip(variants)
@@ -177,10 +206,10 @@ fn write_variant(
         let problem = format!("{} is missing fields of several variants of {schema}", shortened(value));
         return Err(Mismatch::new(problem));
     }
-    let (start, mut first_mismatch) = (out.len(), None);
+    let (start, mut first_mismatch) = (out.bytes.len(), None);
     for (_, index, variant) in candidates {
-        out.truncate(start);
-        encode_into(out, &index);
+        out.bytes.truncate(start);
+        encode_into(&mut out.bytes, &index);
         match write(variant, value, initial, out) {
             Ok(()) => return Ok(()),
             Err(mismatch) => _ = first_mismatch.get_or_insert(mismatch),
@@ -233,15 +262,20 @@ fn fit(schema: &Schema, value: &Value, initial: Option<&Value>) -> Option<Fit> {
     Some(worst)
 }
 
+/// Returns `true` if `value` matches `schema` without added fields. Only the outermost level and its tags are compared.
+pub(crate) fn fits_exactly(schema: &Schema, value: &Value) -> bool {
+    fit(schema, value, None).is_some_and(|fit| fit <= Fit::Exact)
+}
+
 /// Returns `true` if `schema` allows only a fixed set of constants, such as `"get"` or `"put"`. A record field of such
 /// a type can act as a discriminant: its value tells which variant of an enum the record belongs to.
-fn is_tag(schema: &Schema) -> bool {
+pub(crate) fn is_tag(schema: &Schema) -> bool {
     matches!(schema, Schema::Constant(_)) || matches!(schema, Schema::OneOf(variants) if variants.iter().all(is_tag))
 }
 
 /// Returns `true` if `value` is the kind of value that `schema` describes, such as a set or a record. Only the
 /// outermost level is compared.
-fn has_kind(schema: &Schema, value: &Value) -> bool {
+pub(crate) fn has_kind(schema: &Schema, value: &Value) -> bool {
     match schema {
         Schema::Value | Schema::OneOf(_) => true,
         Schema::Constant(constant) => constant == value,
@@ -274,7 +308,7 @@ fn field_or_default<'v>(
     field(value, name).or_else(|| schema.default_of(name)).or_else(|| field(initial?, name))
 }
 
-pub(super) fn field<'v>(record: &'v Value, name: &str) -> Option<&'v Value> {
+pub(crate) fn field<'v>(record: &'v Value, name: &str) -> Option<&'v Value> {
     entry(record, &Value::Str(name.into()))
 }
 
@@ -288,7 +322,7 @@ fn entry<'v>(function: &'v Value, key: &Value) -> Option<&'v Value> {
 }
 
 /// Returns the key-value pairs of a function or sequence. The iterator is empty for any other value.
-pub(super) fn entries(value: &Value) -> impl Iterator<Item = (Value, &Value)> {
+pub(crate) fn entries(value: &Value) -> impl Iterator<Item = (Value, &Value)> {
     let items = if let Value::Seq(items) = value { Some((1..).map(Value::Int).zip(items.iter())) } else { None };
     let pairs = if let Value::Function(function) = value { Some(function.iter()) } else { None };
     items.into_iter().flatten().chain(pairs.into_iter().flatten())

@@ -25,6 +25,7 @@ use tokio::time::Instant;
 use super::{FailureDetector, Shared, Suspicions, RESOLVE_TIME};
 use crate::host::{self, Address, DatagramSocket};
 use crate::resource::net::peers::Peers;
+use crate::resource::net::secret::datagrams::DatagramGuard;
 use crate::resource::net::secret::Secret;
 use crate::value::Data;
 
@@ -37,10 +38,9 @@ pub struct SwimConfig {
     pub round_trip: Duration,
     /// The time that an unresponsive process has to refute a suspicion before it is declared down. Default: 3 s.
     pub suspicion: Duration,
-    /// The cluster's shared secret. Datagrams without a valid MAC under this secret are dropped.
+    /// The cluster's shared secret. Replayed datagrams, and those without a valid MAC under this secret, are dropped.
     ///
-    /// The secret does not encrypt datagrams or prevent replay. Default: `None`, which accepts datagrams from any
-    /// sender.
+    /// The secret does not encrypt datagrams. Default: `None`, which accepts datagrams from any sender.
     pub secret: Option<Secret>,
 }
 
@@ -245,7 +245,8 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
         view.follow(config);
         view.publish();
     };
-    let Ok(seed) = crate::host::random_bytes() else { return };
+    let (Ok(seed), Ok(id)) = (host::random_bytes(), host::unique()) else { return };
+    let mut guard = DatagramGuard::new(config.secret.clone(), id);
     // A restarted process needs a higher generation. This assumes that no process starts twice in one millisecond.
     let since = host::time_of_day().duration_since(UNIX_EPOCH).unwrap_or_default();
     let process = SwimIdentity { address, generation: since.as_millis() as u64 };
@@ -289,22 +290,22 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
                 }
             }
         }
-        apply_effects(effects, &socket, config, view, &mut timers, &mut timer_count).await;
+        apply_effects(effects, &socket, &mut guard, view, &mut timers, &mut timer_count).await;
         let next = timers.peek().map_or(announce_at, |Reverse(ScheduledTimer(at, ..))| (*at).min(announce_at));
         tokio::select! {
             biased;
             () = host::sleep_until(next) => {}
             received = socket.receive_from(&mut buffer) => {
                 let Ok((length, from)) = received else { continue };
-                let Some(data) = strip_mac(&buffer[..length], config.secret.as_ref()) else {
-                    tracing::debug!(%from, "dropped a SWIM datagram with a bad MAC: use one secret on all nodes");
+                let Some(data) = guard.open(&buffer[..length], from) else {
+                    tracing::debug!(%from, "dropped a SWIM datagram that is repeated or has a bad MAC: use one secret on all nodes");
                     continue;
                 };
                 let mut effects = SwimEffects::default();
                 if let Err(error) = foca.handle_data(data, &mut effects) {
                     tracing::debug!(%from, %error, "SWIM failed to handle a datagram");
                 }
-                apply_effects(effects, &socket, config, view, &mut timers, &mut timer_count).await;
+                apply_effects(effects, &socket, &mut guard, view, &mut timers, &mut timer_count).await;
             }
         }
     }
@@ -313,7 +314,7 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
 async fn apply_effects<K: Data>(
     effects: SwimEffects,
     socket: &DatagramSocket,
-    config: &SwimConfig,
+    guard: &mut DatagramGuard,
     view: &View<K>,
     timers: &mut BinaryHeap<Reverse<ScheduledTimer>>,
     timer_count: &mut u64,
@@ -331,28 +332,13 @@ async fn apply_effects<K: Data>(
         timers.push(Reverse(ScheduledTimer(host::now() + after, *timer_count, timer)));
     }
     for (to, data) in effects.send {
-        let data = append_mac(data, config.secret.as_ref());
-        // SWIM tolerates lost datagrams, so a failed send needs no handling.
-        let _ = socket.send_to(&data, to).await;
+        for datagram in guard.seal(data) {
+            // SWIM tolerates lost datagrams, so a failed send needs no handling.
+            let _ = socket.send_to(&datagram, to).await;
+        }
     }
 }
 
 fn set_suspected(suspected: &Shared<bool>, value: bool) {
     suspected.update(move |before| (*before != value).then_some(value));
-}
-
-/// Appends a MAC to `data` if there is a secret.
-fn append_mac(mut data: Vec<u8>, secret: Option<&Secret>) -> Vec<u8> {
-    if let Some(secret) = secret {
-        let mac = secret.sign(&[b"swim", &data]);
-        data.extend(mac);
-    }
-    data
-}
-
-/// Verifies and removes the trailing MAC if there is a secret. Returns `None` if the MAC is missing or invalid.
-fn strip_mac<'d>(data: &'d [u8], secret: Option<&Secret>) -> Option<&'d [u8]> {
-    let Some(secret) = secret else { return Some(data) };
-    let (data, mac) = data.split_last_chunk::<32>()?;
-    secret.verify(&[b"swim", data], mac).then_some(data)
 }

@@ -13,6 +13,7 @@ use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
 use super::persistence::MailboxWal;
 use super::routes::Routes;
+use super::versions::{UpgradeOptions, Versions};
 use super::{wire, Delivery, MailboxConfig, Mailboxes, MailboxesInner, Message};
 use crate::host::{self, Listener};
 use crate::measure;
@@ -29,13 +30,22 @@ pub struct MailboxesBuilder<K, M> {
     local: BTreeSet<K>,
     peers: Peers<K>,
     log: Option<MailboxWal>,
+    upgrades: UpgradeOptions,
     _messages: PhantomData<fn(M)>,
 }
 
 impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     pub(super) fn new(config: &MailboxConfig) -> Self {
         let (local, peers) = (BTreeSet::new(), Peers::new());
-        Self { config: config.clone(), listener: None, local, peers, log: None, _messages: PhantomData }
+        Self {
+            config: config.clone(),
+            listener: None,
+            local,
+            peers,
+            log: None,
+            upgrades: UpgradeOptions::default(),
+            _messages: PhantomData,
+        }
     }
 
     /// Sets the listener through which peers connect to this node. By default, the node accepts no connections.
@@ -71,6 +81,33 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
+    /// Sets the name by which different versions of one model recognize each other. Set it in every version: a node
+    /// without a name is never taken for another version of a model.
+    ///
+    /// The name has no effect unless one of two nodes calls [`accept_other_versions`](Self::accept_other_versions).
+    pub fn model_name(mut self, name: impl Into<String>) -> Self {
+        self.upgrades.model_name = Some(name.into());
+        self
+    }
+
+    /// Accepts peers whose model has another hash, if they have the same [`model_name`](Self::model_name), the same
+    /// constants and a compatible message type. Default: `false`.
+    ///
+    /// It suffices that one of two nodes accepts the other, so the nodes of the old version need no restart before a
+    /// rolling upgrade. Compatible types do not prove that the versions behave compatibly.
+    pub fn accept_other_versions(mut self, accepts: bool) -> Self {
+        self.upgrades.accepts_other_versions = accepts;
+        self
+    }
+
+    /// Calls [`MailboxConfig::allow_wire_5`] if `allows` is `true`, to talk to nodes of commit b166118.
+    pub fn allow_wire_5(mut self, allows: bool) -> Self {
+        if allows {
+            self.config = self.config.allow_wire_5();
+        }
+        self
+    }
+
     /// Opens the mailboxes. This call does not wait for any peer or for the resolution of its name.
     ///
     /// # Errors
@@ -80,7 +117,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// # Panics
     /// Panics if called outside a tokio runtime.
     pub fn open(self) -> io::Result<Mailboxes<K, M>> {
-        let Self { config, listener, local, peers, log, .. } = self;
+        let Self { config, listener, local, peers, log, upgrades, .. } = self;
         let delivery = config.delivery;
         if delivery == Delivery::Durable && log.is_none() {
             let message = "durable mailboxes need a log: open them with `Mailboxes::durable`";
@@ -103,6 +140,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             message_count: Arc::default(),
             accepted: AtomicUsize::new(0),
             warnings: host::Warnings::default(),
+            versions: Versions::new::<K, M>(&config, upgrades),
             config,
         });
         endpoint.check_size()?;

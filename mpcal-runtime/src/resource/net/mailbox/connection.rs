@@ -21,6 +21,7 @@ use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 use super::endpoint::Endpoint;
 use super::handshake::Handshake;
 use super::outbox::{Outbox, Peer, SendStatus};
+use super::schema::Translator;
 use super::session::{Arrival, ReceiverSession};
 use super::transport::{Reader, Writer};
 use super::wire::{self, violation, Frame, PeerInfo, ResumePoint};
@@ -138,6 +139,8 @@ struct SendHalf<M> {
     /// The flow control window: the maximum number of messages from this node that each of the peer's inboxes will
     /// hold.
     window: u64,
+    /// The conversion to the peer's message type, or `None` if it is the same as this node's.
+    translator: Option<Translator>,
     /// The outboxes that may have messages to send, as indices into `peer.outboxes`.
     positions: Vec<u32>,
     flush: Option<Flush>,
@@ -178,6 +181,7 @@ impl<'n, M: Message> Connection<'n, M> {
         remote: &PeerInfo,
         send_guard: Option<(Arc<Peer<M>>, OwnedMutexGuard<()>)>,
     ) -> io::Result<Self> {
+        let translator = handshake.resolve_schemas().await?;
         let (session, number) = match endpoint.admit(remote) {
             Ok(admitted) => admitted,
             Err(reason) => return Err(handshake.refuse(&reason).await),
@@ -188,7 +192,7 @@ impl<'n, M: Message> Connection<'n, M> {
         let incoming = number.map(|number| ReceiveHalf::new(session, number, window, &points));
         let theirs = handshake.resume(points).await?;
         let outgoing = match send_guard {
-            Some((peer, send_guard)) => Some(SendHalf::resume(peer, send_guard, remote, &theirs)?),
+            Some((peer, send_guard)) => Some(SendHalf::resume(peer, send_guard, remote, &theirs, translator)?),
             None => None,
         };
         let mut reader = handshake.reader;
@@ -467,6 +471,7 @@ impl<M: Message> SendHalf<M> {
         send_guard: OwnedMutexGuard<()>,
         remote: &PeerInfo,
         points: &[ResumePoint],
+        translator: Option<Translator>,
     ) -> io::Result<Self> {
         if points.len() != remote.mailboxes.len() {
             return Err(violation(format!(
@@ -497,17 +502,23 @@ impl<M: Message> SendHalf<M> {
         }
         let positions = (0..peer.outboxes.len() as u32).collect();
         let window = u64::from(remote.window).max(1);
-        Ok(Self { peer, _send_guard: send_guard, remote_positions, window, positions, flush: None })
+        Ok(Self { peer, _send_guard: send_guard, remote_positions, window, translator, positions, flush: None })
     }
 
     /// Appends frames for queued messages to `out`. Returns `true` if more messages are ready than fit in one batch.
     fn write_frames(&mut self, out: &mut BytesMut, cx: &mut Context<'_>) -> bool {
         self.peer.notify.take_ready(&mut self.positions);
         let (mut more, mut blocked) = (false, None);
-        let Self { peer, remote_positions, window, .. } = self;
+        let Self { peer, remote_positions, window, translator, .. } = self;
         self.positions.retain(|position| {
             let Some(remote_position) = remote_positions[*position as usize] else { return false };
-            match peer.outboxes[*position as usize].1.write_frames(remote_position, *window, WRITE_BATCH, out) {
+            match peer.outboxes[*position as usize].1.write_frames(
+                remote_position,
+                *window,
+                WRITE_BATCH,
+                translator.as_ref(),
+                out,
+            ) {
                 SendStatus::Idle => return false,
                 SendStatus::More => more = true,
                 SendStatus::AwaitingFlush(marks) => blocked = Some(marks),

@@ -18,6 +18,7 @@ use super::incarnations::Incarnations;
 use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
+use super::versions::Versions;
 use super::wire::{self, PeerInfo};
 use super::{MailboxConfig, Message};
 use crate::base::error::panic_text;
@@ -28,6 +29,7 @@ use crate::resource::local::queue::Queue;
 /// local inboxes and the list of peers.
 pub(super) struct Endpoint<M> {
     pub(super) config: MailboxConfig,
+    pub(super) versions: Versions,
     /// A random id for this run of the node's process. It is sent in each handshake, so that peers can tell a
     /// reconnection from a restart.
     pub(super) session: u64,
@@ -97,9 +99,11 @@ impl<M: Message> Endpoint<M> {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
                 let halves = transport::secure(stream, ConnectionRole::Connects, &self.config).await?;
                 let (reader, writer) = traffic.observe(halves);
-                let mut handshake = Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config).await?;
+                let mut handshake =
+                    Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config, &self.versions).await?;
                 handshake.send_info(&self.info(true)).await?;
                 let remote = handshake.authenticate().await?;
+                handshake.warn_if_outdated(&peer.address);
                 Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard))).await
             })
             .await??;
@@ -151,7 +155,7 @@ impl<M: Message> Endpoint<M> {
     /// Checks that this node does not host too many mailboxes. The handshake lists all of them, and each handshake
     /// frame has a size limit.
     pub(super) fn check_size(&self) -> io::Result<()> {
-        let info_size = wire::encode(&self.info(true)).len() + wire::OVERHEAD;
+        let info_size = self.versions.write_info(&self.info(true), wire::VERSION).len() + wire::OVERHEAD;
         let resume_size = self.inboxes.len() * wire::RESUME_POINT_SIZE;
         if info_size.max(resume_size) > self.config.max_frame.min(wire::MAX_HANDSHAKE_FRAME) {
             let (count, size) = (self.inboxes.len(), info_size.max(resume_size));
@@ -209,7 +213,8 @@ impl<M: Message> Endpoint<M> {
         let authenticated = timeout(limit, async {
             let halves = transport::secure(stream, ConnectionRole::Accepts, &self.config).await?;
             let (reader, writer) = traffic.observe(halves);
-            let mut handshake = Handshake::begin(reader, writer, ConnectionRole::Accepts, &self.config).await?;
+            let mut handshake =
+                Handshake::begin(reader, writer, ConnectionRole::Accepts, &self.config, &self.versions).await?;
             stage.mark_hello_received();
             let remote = handshake.authenticate().await?;
             let Some(permit) = ConnectionPermit::acquire(&self.accepted, self.config.max_connections) else {
@@ -218,6 +223,7 @@ impl<M: Message> Endpoint<M> {
                     format!("the accepting node is at its limit of {limit} connections: raise `max_connections`");
                 return Err(handshake.refuse(&reason).await);
             };
+            handshake.warn_if_outdated(&from);
             Ok((handshake, remote, permit))
         });
         let (mut handshake, remote, _permit) = authenticated.await??;

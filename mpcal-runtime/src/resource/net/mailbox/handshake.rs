@@ -4,6 +4,8 @@
 //! [`PeerInfo`] with an HMAC, keyed with the cluster's secret. The HMAC covers the node's role (connecting or
 //! accepting), both nonces and the `PeerInfo`.
 //!
+//! The keys that authenticate all later frames are derived from the secret, both nonces and both `PeerInfo`s.
+//!
 //! An unauthenticated peer receives only a nonce, or an error that says that the epochs differ. If no secret is
 //! configured, the key is empty and any peer can authenticate.
 
@@ -14,9 +16,12 @@ use futures_util::StreamExt;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
+use super::schema::{MessageSchema, Translator, MAX_SCHEMA};
 use super::transport::{Reader, Writer};
+use super::versions::{VersionInfo, Versions, WIRE_5_REFUSED};
 use super::wire::{self, violation, Frame, Nonce, PeerInfo, ResumePoint};
 use super::{MailboxConfig, Secret};
+use crate::host::log_warning;
 
 /// The error message for refusing a peer whose cluster secret has a different epoch (rotation number).
 ///
@@ -37,10 +42,15 @@ pub(super) struct Handshake<'c> {
     pub(super) writer: Writer,
     role: ConnectionRole,
     config: &'c MailboxConfig,
+    versions: &'c Versions,
+    /// The wire version of this connection.
+    version: u16,
     /// The local nonce, followed by the peer's nonce.
     nonces: [Nonce; 2],
-    /// `true` once this node has sent its authenticated [`PeerInfo`].
-    info_sent: bool,
+    /// This node's encoded [`PeerInfo`], once it is sent.
+    sent_info: Option<Vec<u8>>,
+    /// The peer's encoded [`PeerInfo`] and its [`VersionInfo`], once they are authenticated.
+    received_info: Option<(Vec<u8>, VersionInfo)>,
 }
 
 impl<'c> Handshake<'c> {
@@ -51,10 +61,14 @@ impl<'c> Handshake<'c> {
         writer: Writer,
         role: ConnectionRole,
         config: &'c MailboxConfig,
+        versions: &'c Versions,
     ) -> io::Result<Self> {
         let reader = FramedRead::new(reader, wire::codec(config.max_frame.min(wire::MAX_HANDSHAKE_FRAME)));
-        let nonce: Nonce = crate::host::random_bytes()?;
-        let mut this = Self { reader, writer, role, config, nonces: [nonce; 2], info_sent: false };
+        let mut nonce: Nonce = crate::host::random_bytes()?;
+        nonce[..wire::NONCE_MARKER.len()].copy_from_slice(&wire::NONCE_MARKER);
+        let (version, nonces) = (wire::VERSION, [nonce; 2]);
+        let mut this =
+            Self { reader, writer, role, config, versions, version, nonces, sent_info: None, received_info: None };
         if role == ConnectionRole::Connects {
             let epoch = this.secret().epoch();
             this.send(&Frame::Hello { magic: wire::MAGIC, nonce, epoch }).await?;
@@ -71,18 +85,23 @@ impl<'c> Handshake<'c> {
             (Some(Frame::Refused { reason }), _) => return Err(refused(reason)),
             _ => return Err(violation("handshake failed: peer does not use the mailbox protocol: check its address")),
         };
-        if role == ConnectionRole::Accepts {
-            this.send(&Frame::Challenge { nonce }).await?;
+        if !this.nonces[1].starts_with(&wire::NONCE_MARKER) {
+            this.version = wire::VERSION_5;
+        }
+        match role {
+            ConnectionRole::Accepts => this.send(&Frame::Challenge { nonce }).await?,
+            ConnectionRole::Connects => this.check_wire_version().await?,
         }
         Ok(this)
     }
 
     /// Sends this node's [`PeerInfo`] with its MAC.
     pub(super) async fn send_info(&mut self, info: &PeerInfo) -> io::Result<()> {
-        let info = &wire::encode(info)[..];
-        let mac = self.secret().sign(&self.mac_input(self.role, info));
-        self.send(&Frame::PeerInfo { info, mac }).await?;
-        self.info_sent = true;
+        let info = self.versions.write_info(info, self.version);
+        let mac = self.secret().sign(&self.mac_input(self.role, &info));
+        self.send(&Frame::PeerInfo { info: &info, mac }).await?;
+        self.sent_info = Some(info);
+        self.authenticate_frames();
         Ok(())
     }
 
@@ -100,38 +119,114 @@ impl<'c> Handshake<'c> {
             let message = "peer failed authentication with this cluster's secret: give all nodes the same secret";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
         }
-        let remote = match PeerInfo::read(info) {
-            Ok(remote) => remote,
+        let (remote, versions) = match self.versions.read_info(info, self.version) {
+            Ok(read) => read,
             Err(reason) => return Err(self.refuse(&reason).await),
         };
-        match self.incompatibility(&remote) {
+        self.check_wire_version().await?;
+        let incompatibility = self.incompatibility(&remote, &versions);
+        self.received_info = Some((info.to_vec(), versions));
+        self.authenticate_frames();
+        match incompatibility {
             Some(reason) => Err(self.refuse(&reason).await),
             None => Ok(remote),
         }
     }
 
+    /// Refuses a peer of wire version 5, unless the operator allows it.
+    async fn check_wire_version(&mut self) -> io::Result<()> {
+        if self.version == wire::VERSION_5 && !self.versions.allows_wire_5 {
+            return Err(self.refuse(WIRE_5_REFUSED).await);
+        }
+        Ok(())
+    }
+
     /// Checks that an authenticated peer has a compatible model, the same constants and the same delivery guarantee.
     ///
     /// Returns `None` if it does. Otherwise returns an error message that names the difference and its remedy.
-    fn incompatibility(&self, remote: &PeerInfo) -> Option<String> {
-        let (ours, theirs) = (self.config.model, remote.model);
-        let is_compatible = self.config.compatible.contains(&theirs.model) || self.role == ConnectionRole::Connects;
-        if theirs.model != ours.model && !is_compatible {
-            return Some(format!(
-                "one node runs model {:016x}, the other {:016x}: build both from the same model, or list one as \
-                 compatible",
-                theirs.model, ours.model
-            ));
-        }
-        if theirs.model == ours.model && theirs.constants != ours.constants {
-            return Some(format!(
-                "the nodes have different constants: start all with the same values (hashes {:016x} and {:016x})",
-                theirs.constants, ours.constants
-            ));
+    fn incompatibility(&self, remote: &PeerInfo, versions: &VersionInfo) -> Option<String> {
+        // A node of version 5 does not send its list of compatible models. If it has accepted this node, it lists it.
+        let is_listed = self.version == wire::VERSION_5
+            && self.role == ConnectionRole::Connects
+            && remote.model.model != self.config.model.model;
+        if let (false, Err(reason)) = (is_listed, self.versions.check_model(self.config, remote, versions)) {
+            return Some(reason);
         }
         let (ours, theirs) = (self.config.delivery, remote.delivery);
         (ours != theirs)
             .then(|| format!("one node uses {ours} delivery, the other {theirs}: set the same `delivery` on both"))
+    }
+
+    /// Switches both directions to authenticated records, if both nodes have sent their [`PeerInfo`] and one of them
+    /// asks for it.
+    fn authenticate_frames(&mut self) {
+        let (Some(ours), Some((theirs, peer))) = (&self.sent_info, &self.received_info) else { return };
+        if self.version == wire::VERSION_5 || !(self.versions.own.wants_macs || peer.wants_macs) {
+            return;
+        }
+        let [first_nonce, second_nonce] = self.by_role([&self.nonces[0], &self.nonces[1]]);
+        let [first_info, second_info] = self.by_role([ours, theirs]);
+        let keys = self.secret().frame_keys("mpcal mailboxes 6", &[first_nonce, second_nonce, first_info, second_info]);
+        let [sending, receiving] = self.by_role(keys);
+        let buffered = self.reader.read_buffer_mut().split();
+        let reader = std::mem::replace(self.reader.get_mut(), Box::new(tokio::io::empty()));
+        *self.reader.get_mut() = Box::new(receiving.reader(reader, &buffered));
+        let writer = std::mem::replace(&mut self.writer, Box::new(tokio::io::sink()));
+        self.writer = Box::new(sending.writer(writer));
+    }
+
+    /// Reorders this node's item and the peer's so that the connecting node's comes first, or the other way round.
+    fn by_role<T>(&self, [first, second]: [T; 2]) -> [T; 2] {
+        match self.role {
+            ConnectionRole::Connects => [first, second],
+            ConnectionRole::Accepts => [second, first],
+        }
+    }
+
+    /// Exchanges message schemas if their fingerprints differ, and refuses the peer if the schemas conflict.
+    ///
+    /// Returns `None` if messages need no translation. A type without a schema is assumed to equal the peer's.
+    pub(super) async fn resolve_schemas(&mut self) -> io::Result<Option<Translator>> {
+        let theirs = self.received_info.as_ref().and_then(|(_, peer)| peer.fingerprint);
+        let differs = |ours: &&MessageSchema| theirs.is_some_and(|theirs| theirs != ours.fingerprint);
+        let Some(ours) = self.versions.schema.as_ref().filter(differs) else { return Ok(None) };
+        if ours.encoded.len() > MAX_SCHEMA {
+            let reason = format!(
+                "the message types differ, and a schema exceeds {MAX_SCHEMA} bytes: stop all nodes for this upgrade"
+            );
+            return Err(self.refuse(&reason).await);
+        }
+        let limit = self.reader.decoder().max_frame_length();
+        self.reader.decoder_mut().set_max_frame_length(MAX_SCHEMA + wire::OVERHEAD);
+        // The nodes take turns, because two large writes could block each other.
+        let own_frame = Frame::Schema { schema: &ours.encoded };
+        if self.role == ConnectionRole::Accepts {
+            self.send(&own_frame).await?;
+        }
+        let frame = self.receive().await?;
+        self.reader.decoder_mut().set_max_frame_length(limit);
+        let translator = match wire::read(&frame) {
+            Some(Frame::Schema { schema }) => ours.translator(schema),
+            Some(Frame::Refused { reason }) => return Err(refused(reason)),
+            _ => return Err(violation("handshake failed: expected a Schema frame")),
+        };
+        if self.role == ConnectionRole::Connects {
+            self.send(&own_frame).await?;
+        }
+        match translator {
+            Ok(translator) => Ok(translator),
+            Err(reason) => Err(self.refuse(&reason).await),
+        }
+    }
+
+    /// Logs a warning if the connection with `peer` uses wire version 5.
+    pub(super) fn warn_if_outdated(&self, peer: &dyn std::fmt::Display) {
+        if self.version == wire::VERSION_5 {
+            let risk = if self.versions.own.wants_macs { ", so its frames are not authenticated" } else { "" };
+            log_warning(&format!(
+                "mailbox connection with {peer} uses wire version 5{risk}: upgrade that node, then remove `allow_wire_5`"
+            ));
+        }
     }
 
     /// Exchanges resume points with the peer: sends `points` for the local inboxes, and returns the points of the
@@ -160,8 +255,7 @@ impl<'c> Handshake<'c> {
     /// `role` is the role of the node that computes the MAC, and `info` is that node's encoded `PeerInfo`. The result
     /// lists the role, the connecting node's nonce, the accepting node's nonce and `info`.
     fn mac_input<'p>(&'p self, role: ConnectionRole, info: &'p [u8]) -> [&'p [u8]; 4] {
-        let [ours, theirs] = &self.nonces;
-        let (first, second) = if self.role == ConnectionRole::Connects { (ours, theirs) } else { (theirs, ours) };
+        let [first, second] = self.by_role([&self.nonces[0], &self.nonces[1]]);
         let role: &[u8] = if role == ConnectionRole::Connects { b"connects" } else { b"accepts " };
         [role, first, second, info]
     }
@@ -178,7 +272,7 @@ impl<'c> Handshake<'c> {
 
     async fn receive(&mut self) -> io::Result<BytesMut> {
         let frame = self.reader.next().await.transpose()?;
-        frame.ok_or_else(|| match self.info_sent {
+        frame.ok_or_else(|| match self.sent_info.is_some() {
             true => io::Error::new(
                 io::ErrorKind::UnexpectedEof,
                 "peer closed the connection during the handshake: check that it has the same secret and is not \
@@ -212,7 +306,8 @@ mod tests {
         let side = |end, role, secret| async move {
             let config = MailboxConfig { secret: Some(secret), ..MailboxConfig::default() };
             let (reader, writer) = Stream::new(end).into_split();
-            Handshake::begin(reader, writer, role, &config).await.map(|_| ())
+            let versions = Versions::new::<i64, i64>(&config, Default::default());
+            Handshake::begin(reader, writer, role, &config, &versions).await.map(|_| ())
         };
         let (near, far) = (side(near, ConnectionRole::Connects, connects), side(far, ConnectionRole::Accepts, accepts));
         let (near, far) = tokio::join!(near, far);

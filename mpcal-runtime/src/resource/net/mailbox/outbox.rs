@@ -13,10 +13,11 @@ use parking_lot::Mutex;
 
 use super::notify::MailboxNotify;
 use super::persistence::{MailboxStore, RecoveredMailbox, Watermarks, LOCAL_SENDER};
+use super::schema::Translator;
 use super::wire::{self, Frame};
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
-use crate::host::{run_apart, Address};
+use crate::host::{log_warning, run_apart, Address};
 use crate::measure::{self, Gauge};
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
@@ -95,6 +96,9 @@ struct SendQueue {
     /// The size in bytes of the next message to send, if that message is too large for the receiver. Later messages
     /// cannot be sent until a new connection reports a higher limit.
     oversized: Option<usize>,
+    /// `true` if the type of the connected receiver could not hold a message. Unless delivery is relaxed, that message
+    /// and all later ones wait for a new connection.
+    has_untranslatable: bool,
 }
 
 /// The content of a message in an outbox: its serialized bytes, or a placeholder if it has not been serialized.
@@ -169,7 +173,14 @@ impl<M: Message> Outbox<M> {
         let next = taken + 1 + messages.len() as u64;
         Self {
             core: CellHeader::new(),
-            queue: Mutex::new(SendQueue { messages, first: taken + 1, next, completed: 0, oversized: None }),
+            queue: Mutex::new(SendQueue {
+                messages,
+                first: taken + 1,
+                next,
+                completed: 0,
+                oversized: None,
+                has_untranslatable: false,
+            }),
             capacity: config.outbox_capacity.max(1),
             max_frame: config.max_frame,
             max_message: AtomicUsize::new(config.max_frame.saturating_sub(wire::OVERHEAD)),
@@ -278,10 +289,10 @@ impl<M: Message> Outbox<M> {
     pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize) {
         let most = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
         self.max_message.store(most, Ordering::Relaxed);
-        self.queue.lock().oversized = None;
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));
         let mut queue = self.queue.lock();
+        (queue.oversized, queue.has_untranslatable) = (None, false);
         let end = queue.first + queue.messages.len() as u64;
         queue.next = known.arrived.saturating_add(1).clamp(queue.first, end);
     }
@@ -289,13 +300,20 @@ impl<M: Message> Outbox<M> {
     /// Appends frames for the next messages to `out`, until `out` holds at least `limit` bytes.
     ///
     /// `to` is the index of the destination in the receiver's list of inboxes. At most `window` messages may be sent
-    /// but unacknowledged.
-    pub(super) fn write_frames(self: &Arc<Self>, to: u32, window: u64, limit: usize, out: &mut BytesMut) -> SendStatus {
+    /// but unacknowledged. `translator` converts the messages if the receiver has another message type.
+    pub(super) fn write_frames(
+        self: &Arc<Self>,
+        to: u32,
+        window: u64,
+        limit: usize,
+        translator: Option<&Translator>,
+        out: &mut BytesMut,
+    ) -> SendStatus {
         let mut queue = self.queue.lock();
         let queue = &mut *queue;
         loop {
             let at = (queue.next - queue.first) as usize;
-            let full = self.delivery.is_reliable() && at as u64 >= window;
+            let full = self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
             let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else { return SendStatus::Idle };
             marks.prune();
             if !marks.is_empty() {
@@ -310,7 +328,20 @@ impl<M: Message> Outbox<M> {
             let most = self.max_message.load(Ordering::Relaxed);
             match payload.ready() {
                 Some(payload) if payload.len() <= most => {
-                    wire::put(out, &Frame::Message { to, sequence: queue.next, extension: &[], payload });
+                    match translator.map(|translator| translator.translate(payload, most)).transpose() {
+                        Ok(translated) => {
+                            let payload = translated.as_deref().unwrap_or(payload);
+                            wire::put(out, &Frame::Message { to, sequence: queue.next, extension: &[], payload });
+                        }
+                        Err(reason) => {
+                            if !std::mem::replace(&mut queue.has_untranslatable, true) {
+                                self.warn_untranslatable(&reason);
+                            }
+                            if self.delivery.is_reliable() {
+                                return SendStatus::Idle;
+                            }
+                        }
+                    }
                 }
                 Some(payload) if self.delivery.is_reliable() => {
                     queue.oversized = Some(payload.len());
@@ -335,6 +366,13 @@ impl<M: Message> Outbox<M> {
                 self.record_length(queue.messages.len());
             }
         }
+    }
+
+    fn warn_untranslatable(&self, reason: &str) {
+        let (name, fate) = (&self.name, if self.delivery.is_reliable() { "wait" } else { "of a new kind are dropped" });
+        log_warning(&format!(
+            "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"
+        ));
     }
 
     /// Returns `true` if a queued message cannot be sent yet because it is being serialized in the background.

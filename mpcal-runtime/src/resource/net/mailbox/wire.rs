@@ -2,11 +2,15 @@
 //!
 //! A connection carries messages in both directions, and has these phases:
 //!
-//! 1. [`Frame::Hello`] and [`Frame::Challenge`] exchange nonces, unless the secrets have different epochs.
+//! 1. [`Frame::Hello`] and [`Frame::Challenge`] exchange nonces, unless the secrets have different epochs. The nonces
+//!    also select the wire version.
 //! 2. Each side sends a [`Frame::PeerInfo`], authenticated with the cluster's secret. An unauthenticated peer gets no
-//!    further.
-//! 3. Each side reports the last messages that it received from the other, in a [`Frame::Resume`].
-//! 4. Messages follow, interleaved with cumulative acknowledgements.
+//!    further. With a secret and without TLS, all later frames travel in authenticated records.
+//! 3. If the fingerprints of their message types differ, each side sends a [`Frame::Schema`].
+//! 4. Each side reports the last messages that it received from the other, in a [`Frame::Resume`].
+//! 5. Messages follow, interleaved with cumulative acknowledgements.
+//!
+//! Wire version 5 has neither records nor schemas, and its `PeerInfo` has no `VersionInfo`.
 //!
 //! Postcard encodes fields and variants by position, so their order is part of the protocol and their names are not.
 
@@ -19,14 +23,23 @@ use tokio_util::codec::LengthDelimitedCodec;
 use super::incarnations::Incarnation;
 use super::Delivery;
 pub(super) use crate::base::encoding::{decode, encode, encode_bounded};
-use crate::base::encoding::{decode_borrowed, decode_prefix, encode_into};
+use crate::base::encoding::{decode_borrowed, encode_into};
 use crate::base::identity::Identity;
 
 /// The magic bytes that identify the mailbox protocol in a `Hello` frame.
 pub(super) const MAGIC: [u8; 4] = *b"MPCL";
 
 /// The version of the mailbox protocol.
-pub(super) const VERSION: u16 = 5;
+pub(super) const VERSION: u16 = 6;
+
+/// The previous version of the mailbox protocol, which a node speaks only with the operator's permission.
+pub(super) const VERSION_5: u16 = 5;
+
+/// The first bytes of the nonce of a node that speaks version 6 or later.
+///
+/// A node of version 5 accepts no additional field, but its MAC covers both nonces. Removing the marker to force a
+/// downgrade therefore makes authentication fail. TLS 1.3 uses the same technique (RFC 8446, section 4.1.3).
+pub(super) const NONCE_MARKER: [u8; 4] = *b"MPC6";
 
 /// An upper bound on the number of bytes that a message frame adds to its payload.
 pub(super) const OVERHEAD: usize = 64;
@@ -80,6 +93,11 @@ pub(super) enum Frame<'f> {
     Ack { mailbox: u32, sequence: u64 },
     /// A keep-alive frame for an idle connection.
     Heartbeat,
+    /// The encoded schema of the node's messages.
+    Schema {
+        #[serde(serialize_with = "bytes")]
+        schema: &'f [u8],
+    },
 }
 
 /// Serializes a byte slice in one call. By default, serde would serialize the bytes one by one.
@@ -88,7 +106,7 @@ fn bytes<S: Serializer>(bytes: &&[u8], serializer: S) -> Result<S::Ok, S::Error>
 }
 
 /// The metadata that a node sends about itself during the handshake.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct PeerInfo {
     /// The protocol version. This field comes first so that a node of any version can read it.
     pub(super) version: u16,
@@ -115,21 +133,6 @@ pub(super) struct PeerInfo {
     pub(super) max_frame: u32,
     /// The mailboxes that the node hosts. Each is given by its serialized index, the `i` in a model's `network[i]`.
     pub(super) mailboxes: Vec<Vec<u8>>,
-}
-
-impl PeerInfo {
-    /// Decodes a `PeerInfo`. `Err` holds the reason for refusing the peer: a version mismatch or malformed bytes.
-    pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
-        let unreadable = || "handshake failed: malformed PeerInfo frame".to_owned();
-        let (version, _) = decode_prefix::<u16>(bytes).ok_or_else(unreadable)?;
-        if version != VERSION {
-            return Err(format!(
-                "one node uses mailbox protocol version {version}, the other {VERSION}: build both with the same \
-                 mpcal-runtime"
-            ));
-        }
-        decode(bytes).ok_or_else(unreadable)
-    }
 }
 
 /// A receiver's report of how many of a sender's messages one inbox has received and consumed. After a reconnect, the

@@ -1,0 +1,164 @@
+//! The versions that may communicate: of the wire protocol, and of the model.
+//!
+//! The input is this node's settings and a peer's authenticated description of itself. The output is the reason for
+//! refusing the peer, if there is one.
+
+use serde::{Deserialize, Serialize};
+
+use super::schema::{Fingerprint, MessageSchema};
+use super::wire::{self, decode, encode, PeerInfo};
+use super::{MailboxConfig, Message};
+use crate::base::encoding::{decode_prefix, encode_into};
+use crate::resource::net::wire5::is_wire_5_allowed;
+use crate::value::generated::probe_schema;
+use crate::value::Data;
+
+/// The entry of [`MailboxConfig::compatible`] that stands for nodes of wire version 5. `MailboxConfig` cannot gain a
+/// field, because programs construct it with struct literals.
+const WIRE_5: u64 = u64::from_be_bytes(*b"wire v5.");
+
+/// The reason for refusing a node of wire version 5. That node logs only the first 200 characters.
+pub(super) const WIRE_5_REFUSED: &str = "one node uses wire version 5, which does not authenticate frames: upgrade \
+    it, or during a rolling upgrade set `allow_wire_5` (or MPCAL_ALLOW_WIRE_5=1) on the newer node";
+
+impl MailboxConfig {
+    /// Lets these mailboxes talk to nodes of wire version 5, such as those of commit b166118, so that a cluster can be
+    /// upgraded one node at a time.
+    ///
+    /// Such a connection has no frame authentication and no schema resolution, and logs a warning. Connections between
+    /// newer nodes are unaffected. The setting is stored as an entry of [`compatible`](Self::compatible), so assign
+    /// that field first.
+    #[must_use]
+    pub fn allow_wire_5(mut self) -> Self {
+        self.compatible.push(WIRE_5);
+        self
+    }
+}
+
+/// The builder's settings for rolling upgrades of the model.
+#[derive(Clone, Default)]
+pub(super) struct UpgradeOptions {
+    pub(super) model_name: Option<String>,
+    pub(super) accepts_other_versions: bool,
+}
+
+/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. Receivers ignore any bytes
+/// after it.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct VersionInfo {
+    /// The fingerprint of the message schema, or `None` if the message type has no schema.
+    pub(super) fingerprint: Option<Fingerprint>,
+    /// `true` if the node has a secret but no TLS. Frames are authenticated if either node asks for it.
+    pub(super) wants_macs: bool,
+    model_name: Option<String>,
+    accepts_other_versions: bool,
+    /// The hashes of the other models that the node lists as compatible.
+    compatible: Vec<u64>,
+}
+
+/// This node's side of version negotiation.
+pub(super) struct Versions {
+    pub(super) own: VersionInfo,
+    pub(super) schema: Option<MessageSchema>,
+    pub(super) allows_wire_5: bool,
+    /// Conversions of a mailbox's index from its typed encoding to that of a `Value`, and back. Version 6 sends the
+    /// latter, which stays the same when the type of the indices gains a variant.
+    index_to_wire: fn(&[u8]) -> Option<Vec<u8>>,
+    index_from_wire: fn(&[u8]) -> Option<Vec<u8>>,
+}
+
+impl Versions {
+    pub(super) fn new<K: Data, M: Message>(config: &MailboxConfig, options: UpgradeOptions) -> Self {
+        let schema = probe_schema::<M>().map(MessageSchema::new);
+        #[cfg(feature = "tls")]
+        let has_tls = config.tls.is_some();
+        #[cfg(not(feature = "tls"))]
+        let has_tls = false;
+        Self {
+            own: VersionInfo {
+                fingerprint: schema.as_ref().map(|schema| schema.fingerprint),
+                wants_macs: config.secret.is_some() && !has_tls,
+                model_name: options.model_name,
+                accepts_other_versions: options.accepts_other_versions,
+                compatible: config.compatible.iter().copied().filter(|hash| *hash != WIRE_5).collect(),
+            },
+            schema,
+            allows_wire_5: config.compatible.contains(&WIRE_5) || is_wire_5_allowed(),
+            index_to_wire: |bytes| Some(encode(&decode::<K>(bytes)?.to_value())),
+            index_from_wire: |bytes| Some(encode(&K::from_value(&decode(bytes)?).ok()?)),
+        }
+    }
+
+    /// Encodes this node's description of itself for a connection of the given wire version.
+    pub(super) fn write_info(&self, info: &PeerInfo, version: u16) -> Vec<u8> {
+        let mut info = PeerInfo { version, ..info.clone() };
+        if version == wire::VERSION_5 {
+            return encode(&info);
+        }
+        info.mailboxes.iter_mut().for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
+        let mut bytes = encode(&info);
+        encode_into(&mut bytes, &self.own);
+        bytes
+    }
+
+    /// Decodes a peer's description of itself, which must have the negotiated wire version. `Err` holds the reason for
+    /// refusing the peer.
+    pub(super) fn read_info(&self, bytes: &[u8], version: u16) -> Result<(PeerInfo, VersionInfo), String> {
+        let malformed = "handshake failed: malformed PeerInfo frame";
+        let (theirs, _) = decode_prefix::<u16>(bytes).ok_or(malformed)?;
+        if theirs != version {
+            return Err(format!(
+                "one node uses mailbox protocol version {theirs}, the other {}: build both with the same mpcal-runtime",
+                wire::VERSION
+            ));
+        }
+        if version == wire::VERSION_5 {
+            return Ok((decode(bytes).ok_or(malformed)?, VersionInfo::default()));
+        }
+        let ((mut info, versions), _) = decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
+        // An index that this node's type lacks keeps its position in the list, as an overlong varint that equals none.
+        let unknown = || vec![u8::MAX; 11];
+        info.mailboxes.iter_mut().for_each(|index| *index = (self.index_from_wire)(index).unwrap_or_else(unknown));
+        Ok((info, versions))
+    }
+
+    /// Checks that a peer runs an acceptable model with the same constants. `Err` names the difference and its remedy.
+    pub(super) fn check_model(
+        &self,
+        config: &MailboxConfig,
+        info: &PeerInfo,
+        peer: &VersionInfo,
+    ) -> Result<(), String> {
+        let (ours, theirs, own) = (config.model, info.model, &self.own);
+        if theirs.model != ours.model {
+            if own.compatible.contains(&theirs.model) || peer.compatible.contains(&ours.model) {
+                return Ok(());
+            }
+            let remedy = match (&own.model_name, &peer.model_name) {
+                (Some(name), Some(other)) if name == other => {
+                    if !own.accepts_other_versions && !peer.accepts_other_versions {
+                        Some("to upgrade node by node, set `accept_other_versions` on the newer node")
+                    } else if own.fingerprint.is_none() || peer.fingerprint.is_none() {
+                        Some("their messages have no schema to compare, so list one as compatible")
+                    } else {
+                        None
+                    }
+                }
+                _ => Some("build both from the same model, or list one as compatible"),
+            };
+            if let Some(remedy) = remedy {
+                return Err(format!(
+                    "one node runs model {:016x}, the other {:016x}: {remedy}",
+                    theirs.model, ours.model
+                ));
+            }
+        }
+        if theirs.constants != ours.constants {
+            return Err(format!(
+                "the nodes have different constants: start all with the same values (hashes {:016x} and {:016x})",
+                theirs.constants, ours.constants
+            ));
+        }
+        Ok(())
+    }
+}
