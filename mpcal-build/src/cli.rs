@@ -11,6 +11,7 @@ mod as_tlc;
 mod check;
 mod compiled;
 mod convert;
+mod diff;
 mod explain;
 mod explain_trace;
 mod files;
@@ -62,6 +63,7 @@ Examples:
   mpcal-build tla lock.tla               translate to TLA+, in place
   mpcal-build fmt lock.tla               format the MPCal block
   mpcal-build types lock.tla             print the inferred types
+  mpcal-build diff old.tla lock.tla      tell whether an edit is safe to deploy
   mpcal-build rust lock.tla              print the generated Rust
   mpcal-build trace check lock.tla run   validate the step logs in run/ against the model
   mpcal-build explain label-required     explain a diagnostic code
@@ -119,6 +121,7 @@ enum Command {
     Tla(tla::Tla),
     Rust(rust::Rust),
     Types(types::Types),
+    Diff(diff::Diff),
     Fmt(fmt::Fmt),
     Convert(convert::Convert),
     Explain(explain::Explain),
@@ -193,6 +196,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Tla(c) => c.run(&config, cli.message_format),
         Command::Rust(c) => c.run(&config, cli.message_format),
         Command::Types(c) => c.run(&config, cli.message_format),
+        Command::Diff(c) => c.run(&config, cli.message_format),
         Command::Fmt(c) => c.run(&config, cli.message_format),
         Command::Convert(c) => c.run(&config, cli.message_format),
         Command::Explain(c) => c.run(cli.message_format),

@@ -4,12 +4,14 @@
 //! * `normal`: the normal form, in which each body is a list of critical sections.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
+//! * `layout`: the encodings of those types, for comparing two versions of a model.
 //! * `translated` and `origins`: maps between the model's names and those of its PlusCal translation.
 //! * `alpha_rename`: capture-avoiding copies of expressions.
 //!
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
 
 pub(crate) mod alpha_rename;
+pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod origins;
 pub(crate) mod resolved;

@@ -22,6 +22,7 @@
 mod back;
 mod base;
 mod compat;
+pub mod compatibility;
 mod compilation;
 #[cfg(feature = "interpret")]
 pub mod eval;

@@ -34,6 +34,7 @@ mod expr;
 mod expression;
 mod kinds;
 mod last_use;
+mod layouts;
 mod macro_globals;
 mod name_allocator;
 mod names;
@@ -65,6 +66,7 @@ use crate::ir::types::{Record, Type};
 use crate::middle::infer::Types;
 
 pub(crate) use dynamic_values::find_dynamic_value;
+pub(crate) use layouts::Layouts;
 
 /// Returns the source of the Rust module for a model, or `None` if `out` contains errors afterwards.
 ///

@@ -260,7 +260,7 @@ impl Emitter<'_> {
     }
 
     /// Returns the variables in the `State` of archetype `n`: its value parameters, then its local variables.
-    fn state_variables(&self, n: usize) -> Vec<VariableId> {
+    pub(super) fn state_variables(&self, n: usize) -> Vec<VariableId> {
         let mut all = self.value_parameters(n);
         all.extend(&self.model.archetypes[n].locals);
         all

@@ -73,6 +73,11 @@ impl Defaults {
         self.0.iter().find(|(name, value)| name == field && value.fits(ty, types)).map(|(_, value)| value)
     }
 
+    /// Returns `None` if `field` has no default of type `ty`, and otherwise the default if it is a string or model value.
+    pub(super) fn tag_of(&self, field: &Symbol, ty: &Type, types: &Types) -> Option<Option<&Tag>> {
+        self.get(field, ty, types).map(|value| if let DefaultLiteral::Tag(tag) = value { Some(tag) } else { None })
+    }
+
     /// Generates the list of default field values for `record`, as `; defaults { … }`. The list ends the `rt::record!`
     /// or `rt::shapes!` call for the record. Generates nothing if no field has a default.
     pub(super) fn clause(&self, record: &Record, types: &Types) -> TokenStream {

@@ -1,3 +1,4 @@
 //! Tests of the path from a model to a running cluster.
 
 mod constants;
+mod diff;

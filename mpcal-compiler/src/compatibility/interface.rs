@@ -1,0 +1,125 @@
+//! The interface of a model to its other versions: the values that its nodes send and store.
+
+use super::{Area, Scope};
+use crate::back::rust::Layouts;
+use crate::base::source::Span;
+use crate::ir::layout::Layout;
+use crate::ir::resolved::{Argument, Model, Standard, VariableId, VariableKind};
+use crate::middle::infer::TypedModel;
+
+/// The values of one variable or archetype that are sent or stored.
+pub(super) struct Item {
+    pub(super) area: Area,
+    /// The name of the variable or archetype, as findings show it.
+    pub(super) name: String,
+    /// The keys by which the item is matched with one of the other version, with the most specific one first.
+    pub(super) keys: Vec<String>,
+    pub(super) span: Span,
+    pub(super) role: Role,
+    /// `true` if the model declares that the values are sent or stored, and `false` if they only may be.
+    pub(super) is_declared: bool,
+    /// The layout of each `[_]` index.
+    pub(super) indices: Vec<Layout>,
+    /// The layouts of the values: one, or those of writes and of reads if the two differ.
+    pub(super) values: Vec<Layout>,
+}
+
+/// The kind of resource that holds an [`Item`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// Messages, with their standard link if the model uses one.
+    Messages(Option<Standard>),
+    Variable,
+    /// The label and the local variables of an archetype.
+    Archetype,
+}
+
+/// Returns `true` if the model says which variables are durable, as it does if it is written for a generated deployment.
+pub(super) fn declares_storage(model: &Model) -> bool {
+    !model.imports.is_empty()
+        || model.variables.iter().any(|variable| variable.is_durable)
+        || model.archetypes.iter().any(|archetype| archetype.is_durable)
+}
+
+/// Returns everything that the nodes of a model send or store, or may do so.
+pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) -> Vec<Item> {
+    let model = &typed.model;
+    let mut all: Vec<Item> = Vec::new();
+    for (n, archetype) in model.archetypes.iter().enumerate() {
+        let own = |name: String, span, role, layout| {
+            let (keys, values) = (vec![name.clone()], vec![layout]);
+            Item { area: Area::Storage, name, keys, span, role, is_declared: true, indices: Vec::new(), values }
+        };
+        if archetype.is_durable || scope.durable.iter().any(|name| **name == *archetype.name) {
+            all.push(own(archetype.name.to_string(), archetype.span, Role::Archetype, layouts.of_archetype(n)));
+        } else {
+            for local in archetype.locals.iter().filter(|local| model.variable(**local).is_durable) {
+                let (variable, layout) = (model.variable(*local), layouts.of_variable(*local));
+                all.push(own(format!("{}.{}", archetype.name, variable.name), variable.span, Role::Variable, layout));
+            }
+        }
+        for at in 0..archetype.parameters.len() {
+            for item in parameter_items(typed, layouts, n, at) {
+                match all.iter_mut().find(|known| known.area == item.area && known.keys[0] == item.keys[0]) {
+                    Some(known) => known.keys.extend(item.keys),
+                    None => all.push(item),
+                }
+            }
+        }
+    }
+    all
+}
+
+/// Returns the items behind the parameter `at` of archetype `n`, for each process that runs the archetype.
+fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usize) -> Vec<Item> {
+    let TypedModel { model, types, .. } = typed;
+    let (archetype, mut found) = (&model.archetypes[n], Vec::new());
+    let parameter = archetype.parameters[at];
+    let Some(sides) = types.refs.get(&parameter) else { return found };
+    let qualified = format!("{}.{}", archetype.name, model.variable(parameter).name);
+    let item = |area, role, is_declared, variable: VariableId, via: &str| {
+        let declaration = model.variable(variable);
+        let name =
+            if declaration.kind == VariableKind::Global { declaration.name.to_string() } else { qualified.clone() };
+        let mut values = vec![layouts.of(&sides.write), layouts.of(&sides.read)];
+        values.dedup_by_key(|layout| layout.hash);
+        // A generated deployment identifies a resource by its variable. A hand-written program may use any name.
+        let keys = match is_declared {
+            true => vec![name.clone()],
+            false => vec![format!("{name} via {via}"), qualified.clone(), name.clone()],
+        };
+        let indices = sides.indices.iter().map(|index| layouts.of(index)).collect();
+        Item { area, name, keys, span: declaration.span, role, is_declared, indices, values }
+    };
+    let instances: Vec<_> = model.processes.iter().filter(|process| process.archetype.index() == n).collect();
+    if instances.is_empty() && !declares_storage(model) {
+        // Without an instance, nothing says whether the parameter is mapped.
+        found.push(item(Area::Wire, Role::Messages(None), false, parameter, ""));
+        found.push(item(Area::Storage, Role::Variable, false, parameter, ""));
+    }
+    for process in instances {
+        let variable = if let Argument::Ref(passed, ..) = process.arguments[at] { passed } else { parameter };
+        let is_durable = model.variable(variable).is_durable;
+        let Some(mapping) = process.mappings[at].map(|id| &model.mapping_macros[id.index()]) else {
+            if is_durable || !declares_storage(model) {
+                found.push(item(Area::Storage, Role::Variable, is_durable, variable, ""));
+            }
+            continue;
+        };
+        let role = Role::Messages(mapping.standard);
+        match mapping.standard {
+            None => found.push(item(Area::Wire, role, false, variable, &mapping.name)),
+            Some(Standard::ReliableLink | Standard::BoundedLink | Standard::LossyLink | Standard::ReorderingLink) => {
+                found.push(item(Area::Wire, role, true, variable, ""));
+            }
+            Some(Standard::DurableLink) => {
+                found.extend([Area::Wire, Area::Storage].map(|area| item(area, role, true, variable, "")));
+            }
+            // A broadcast sends the messages of its link, whose receivers read them.
+            Some(Standard::Broadcast | Standard::LossyBroadcast) => {}
+            Some(Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant | Standard::Crash) => {}
+            Some(Standard::FailureDetector | Standard::Requests | Standard::Replies | Standard::Call) => {}
+        }
+    }
+    found
+}
