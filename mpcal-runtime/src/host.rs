@@ -51,7 +51,7 @@ pub use self::clock::{now, sleep, timeout, Sleep, TimedOut};
 pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::{disk, read_to_string};
 pub use self::disk::{Access, Disk, DiskFile};
-use self::inspection::Inspection;
+use self::inspection::{Inspection, LogPosition, StepEffects};
 pub(crate) use self::network::{log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 use self::os::Os;
@@ -94,6 +94,29 @@ pub trait Host: Send + Sync + 'static {
     /// state, as in [`started`](Self::started).
     fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
         let _ = inspect;
+    }
+
+    /// Returns `true` if the host wants to be told the [effects](Self::committed) of each step. The runtime asks once
+    /// for each archetype, because recording the effects copies every message.
+    fn observes_effects(&self) -> bool {
+        false
+    }
+
+    /// Passes the effects of a step to a host that [observes](Self::observes_effects) them. The call of
+    /// [`stepped`](Self::stepped) for the same step follows immediately.
+    fn committed(&self, effects: &StepEffects) {
+        let _ = effects;
+    }
+
+    /// Notifies the host that a write-ahead log of the node is on disk up to the record at `last`.
+    fn flushed(&self, last: LogPosition) {
+        let _ = last;
+    }
+
+    /// Notifies the host that the node has opened a write-ahead log, whose final record is at `last`. A crash has lost
+    /// any later records.
+    fn recovered(&self, last: LogPosition) {
+        let _ = last;
     }
 
     /// Runs blocking or long-running `work` in the background, on a new thread called `name`.

@@ -52,7 +52,7 @@ pub use crate::exec::driver::{Counters, Driver, Progress};
 pub use crate::exec::initial::initial_states;
 pub use crate::exec::node::{FinalState, Node, Restarts, StopHandle};
 pub use crate::exec::stepper::{Outcome, Stepper};
-pub use crate::host::inspection::Inspection;
+pub use crate::host::inspection::{Inspection, LogPosition, StepEffects};
 pub use crate::step_log::StepLog;
 pub use crate::txn::binding::{record_accesses, Access, AccessRecorder, Binding, Bound, Resource};
 pub use crate::txn::cell::{Cell, CellHeader, OutsideChange};

@@ -62,6 +62,7 @@ pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};
 use crate::host;
+use crate::host::inspection::LogPosition;
 
 /// `true` once this process has opened a write-ahead log. Until then, commits need not track which records to flush.
 static IN_USE: AtomicBool = AtomicBool::new(false);
@@ -291,6 +292,7 @@ impl Wal {
         if is_migrated {
             log.rewrite(&inner, config.schema)?;
         }
+        host::current().inspect(|host| host.recovered(LogPosition { log: inner.nonce, record: inner.flushed() }));
         Ok(Self::start(inner, log))
     }
 
@@ -565,6 +567,10 @@ impl FlushBarrier {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub(crate) fn positions(&self) -> Vec<LogPosition> {
+        self.0.iter().map(|(wal, record)| LogPosition { log: wal.0.nonce, record: *record }).collect()
     }
 
     pub(crate) fn add(&mut self, wal: &Wal, position: u64) {

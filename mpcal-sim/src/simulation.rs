@@ -59,6 +59,7 @@ mod plan;
 mod seeds;
 mod targeted_faults;
 mod trace;
+mod upgrades;
 mod world;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
@@ -73,7 +74,7 @@ use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use mpcal_runtime::host::within;
-use mpcal_runtime::Inspection;
+use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use tokio::time::sleep;
 
 use self::host::SimulatedHost;
@@ -81,6 +82,8 @@ pub use self::plan::{Fault, Faults, Plan};
 pub use self::seeds::{check, CheckSummary};
 pub use self::targeted_faults::Trigger;
 pub use self::trace::Trace;
+pub use self::upgrades::Upgrade;
+use self::upgrades::{NextProgram, Rollout};
 pub use self::world::World;
 use self::world::{Checks, NodeFactory, SimulatedNode};
 
@@ -115,6 +118,7 @@ pub struct Simulation {
     /// The faults that are injected for every seed, in addition to the random ones.
     fixed_faults: Plan,
     nodes: Vec<(String, NodeFactory)>,
+    next_programs: Vec<NextProgram>,
     checks: Checks,
     recovery_timeout: Duration,
 }
@@ -155,6 +159,38 @@ pub trait Observe: Send + 'static {
     /// # Errors
     /// Returns a [`Failure`] if the run as a whole is invalid.
     fn end(&self) -> Result<(), Failure>;
+
+    /// Returns `true` if the observer needs the [effects](Self::effects) of steps. Recording them slows a run down.
+    fn needs_effects(&self) -> bool {
+        false
+    }
+
+    /// Passes the reads and writes of a step on `node` to the observer, if any observer
+    /// [needs](Self::needs_effects) them. The call of [`step`](Self::step) for the same step follows immediately.
+    fn effects(&mut self, node: &str, effects: &StepEffects) {
+        let _ = (node, effects);
+    }
+
+    /// Notifies the observer that a write-ahead log of `node` is on disk up to the record at `last`.
+    fn flush(&mut self, node: &str, last: LogPosition) {
+        let _ = (node, last);
+    }
+
+    /// Notifies the observer that `node` has stopped because of a fault or an upgrade.
+    fn crash(&mut self, node: &str) {
+        let _ = node;
+    }
+
+    /// Notifies the observer that `node` has opened a write-ahead log whose final record is at `last`. The steps that
+    /// depended on later records were undone by a crash.
+    fn recover(&mut self, node: &str, last: LogPosition) {
+        let _ = (node, last);
+    }
+
+    /// Notifies the observer that `node` is being [upgraded](Simulation::upgrade).
+    fn upgrade(&mut self, node: &str) {
+        let _ = node;
+    }
 }
 
 /// The result of one simulated run. `T` is the workload's return value.
@@ -164,8 +200,10 @@ pub struct Run<T> {
     pub seed: u64,
     /// The faults that were injected before the run ended.
     pub plan: Plan,
-    /// The random faults that this run injected, as indices into the list of faults that the seed generates. Shrinking
-    /// reruns the seed with subsets of these indices.
+    /// The upgrades that began before the run ended, in chronological order.
+    pub upgrades: Vec<Upgrade>,
+    /// The random faults and upgrades of this run, as indices into the list that the seed generates, in which the
+    /// upgrades follow the faults. Shrinking reruns the seed with subsets of these indices.
     fault_indices: Vec<usize>,
     /// The workload's return value, or the reason why the run failed.
     pub outcome: Result<T, Failure>,
@@ -209,6 +247,7 @@ impl Simulation {
             faults: Faults::default(),
             fixed_faults: Plan::default(),
             nodes: Vec::new(),
+            next_programs: Vec::new(),
             checks: Checks::default(),
             recovery_timeout: Duration::from_secs(60),
         }
@@ -225,16 +264,63 @@ impl Simulation {
     /// If the future fails because of an injected disk error, the node restarts after one second. The simulator
     /// recognizes that case by finding the disk error's message in the text of the returned error. Any other error
     /// fails the run.
-    pub fn node<F, E>(&mut self, name: impl Into<String>, mut start: impl FnMut() -> F + Send + 'static) -> &mut Self
+    pub fn node<F, E>(&mut self, name: impl Into<String>, start: impl FnMut() -> F + Send + 'static) -> &mut Self
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Display,
     {
-        let start = move || {
-            let process = start();
-            Box::pin(async move { process.await.map_err(|error| format!("{error:#}")) }) as _
-        };
-        self.nodes.push((name.into(), Box::new(start)));
+        self.nodes.push((name.into(), node_factory(start)));
+        self
+    }
+
+    /// Gives the [node](Self::node) `name` a new program, which replaces the previous one during the run. The simulator
+    /// kills the node and restarts it with `start`, on the same disk.
+    ///
+    /// The calls for all nodes make up a rolling upgrade. The seed determines its order and its times, which lie within
+    /// [`Faults::during`], or within the first ten seconds if that is longer. The upgrades never overlap each other,
+    /// but do overlap faults. A second call for a node adds a third program, and so on, which can test a rollback.
+    ///
+    /// [`World::healed`] waits for the last upgrade. Shrinking removes the upgrades that a failure does not need.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// use std::io;
+    /// use mpcal_sim::simulation::Simulation;
+    ///
+    /// let mut simulation = Simulation::new(1);
+    /// for name in ["a", "b"] {
+    ///     simulation.node(name, || std::future::pending::<io::Result<()>>());
+    ///     simulation.upgrade(name, || std::future::pending::<io::Result<()>>());
+    /// }
+    /// let run = simulation.run(|world| async move {
+    ///     world.healed().await;
+    ///     io::Result::Ok(())
+    /// });
+    /// assert_eq!(run.upgrades.len(), 2);
+    /// ```
+    pub fn upgrade<F, E>(&mut self, name: impl Into<String>, start: impl FnMut() -> F + Send + 'static) -> &mut Self
+    where
+        F: Future<Output = Result<(), E>> + Send + 'static,
+        E: Display,
+    {
+        self.next_programs.push(NextProgram { node: name.into(), at: None, start: node_factory(start) });
+        self
+    }
+
+    /// Upgrades a node like [`upgrade`](Self::upgrade), but at the time `at` after the start of the run, for every
+    /// seed. The node is down for 100 ms. Shrinking never removes this upgrade.
+    pub fn upgrade_at<F, E>(
+        &mut self,
+        at: Duration,
+        name: impl Into<String>,
+        start: impl FnMut() -> F + Send + 'static,
+    ) -> &mut Self
+    where
+        F: Future<Output = Result<(), E>> + Send + 'static,
+        E: Display,
+    {
+        self.next_programs.push(NextProgram { node: name.into(), at: Some(at), start: node_factory(start) });
         self
     }
 
@@ -295,8 +381,9 @@ impl Simulation {
     /// The formulas can read `pc` and the local variables of processes. They can also read a global variable that is
     /// passed as a `ref` parameter without a mapping macro, if its resource exposes a
     /// [value](mpcal_runtime::MappingMacro::value), as `Shared` and `Durable` do. Each global variable, or each of its
-    /// entries, must be stored on a single node. The run fails if a formula reads any other variable, or the state of a
-    /// process that never runs.
+    /// entries, must be stored on a single node. For a variable behind standard mapping macros, such as a link, the
+    /// simulator derives the value from the reads and writes of each step. The run fails if a formula reads any other
+    /// variable, such as a budget, or the state of a process that never runs.
     ///
     /// A crash that resets or undoes state is not a step, so `[][A]_v` is not checked for that change.
     ///
@@ -321,8 +408,8 @@ impl Simulation {
     /// The workload can use the simulated network. It is never crashed, paused or otherwise targeted by a fault.
     ///
     /// # Panics
-    /// If a [fixed fault](Self::fault) names an unknown node, or if the operating system has run out of threads, timers
-    /// or file descriptors.
+    /// If a [fixed fault](Self::fault) or an [upgrade](Self::upgrade) names an unknown node, or if the operating
+    /// system has run out of threads, timers or file descriptors.
     pub fn run<T, E: Display, F: Future<Output = Result<T, E>>>(
         &mut self,
         workload: impl FnOnce(World) -> F,
@@ -340,7 +427,7 @@ impl Simulation {
         self,
         workload: impl FnOnce(World) -> F,
     ) -> Run<T> {
-        let Self { seed, only, trace, faults, fixed_faults, nodes, checks, recovery_timeout } = self;
+        let Self { seed, only, trace, faults, fixed_faults, nodes, mut next_programs, checks, recovery_timeout } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
         if let Some(name) =
@@ -348,19 +435,31 @@ impl Simulation {
         {
             panic!("a fault is planned for `{name}`, but the nodes are {names:?}");
         }
+        if let Some(NextProgram { node, .. }) = next_programs.iter().find(|next| !names.contains(&next.node)) {
+            panic!("an upgrade is planned for `{node}`, but the nodes are {names:?}");
+        }
         let random = Plan::random(&mut seeds.fork(), &faults, &names);
-        let mut fault_indices: Vec<_> = (0..random.0.len()).collect();
+        let rollout = Rollout::new(seed, &next_programs, faults.during);
+        let times: Vec<_> = random.0.iter().map(|(at, _)| *at).chain(rollout.seeded.iter().map(|up| up.at)).collect();
+        let mut fault_indices: Vec<_> = (0..times.len()).collect();
         fault_indices.retain(|index| only.as_ref().is_none_or(|only| only.contains(index)));
-        let mut plan =
-            Plan(fault_indices.iter().map(|index| &random.0[*index]).chain(&fixed_faults.0).cloned().collect());
+        let selected = fault_indices.iter().filter_map(|index| random.0.get(*index));
+        let mut plan = Plan(selected.chain(&fixed_faults.0).cloned().collect());
         plan.0.sort_by_key(|(at, _)| *at);
+        let selected = fault_indices.iter().filter_map(|index| rollout.seeded.get(index.checked_sub(random.0.len())?));
+        let mut upgrades: Vec<_> = selected.chain(&rollout.fixed).cloned().collect();
+        upgrades.sort_by_key(|upgrade| upgrade.at);
         // Use the end of the full plan, so that shrinking does not reduce the time that the workload has.
-        let end = random.end().max(fixed_faults.end());
+        let end = random.end().max(fixed_faults.end()).max(rollout.end());
         let drift = i64::from(faults.drift.min(Faults::MAX_DRIFT));
         let mut drifts = seeds.fork();
         let nodes = nodes
             .into_iter()
-            .map(|(name, start)| SimulatedNode::new(name, start, drifts.i64(-drift..=drift)))
+            .map(|(name, first)| {
+                let later = next_programs.extract_if(.., |next| next.node == name).map(|next| next.start);
+                let programs = std::iter::once(first).chain(later).collect();
+                SimulatedNode::new(name, programs, drifts.i64(-drift..=drift))
+            })
             .collect();
         let world = World::new(seeds, nodes, checks, trace);
         world.nodes().for_each(|node| world.start_node(node));
@@ -374,13 +473,26 @@ impl Simulation {
             biased;
             failure = world.failure() => Err(failure),
             result = workload => world.verdict(result),
-            () = async { world.inject_faults(&plan, end).await; sleep(recovery_timeout).await } => Err(Failure::NoProgress(recovery_timeout)),
+            () = async { world.inject_faults(&plan, &upgrades, end).await; sleep(recovery_timeout).await } => Err(Failure::NoProgress(recovery_timeout)),
         };
         let simulated = world.elapsed();
         plan.0.retain(|(at, _)| *at <= simulated);
-        fault_indices.retain(|index| random.0[*index].0 <= simulated);
-        Run { seed, plan, fault_indices, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
+        upgrades.retain(|upgrade| upgrade.at <= simulated);
+        fault_indices.retain(|index| times[*index] <= simulated);
+        Run { seed, plan, upgrades, fault_indices, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
     }
+}
+
+/// Erases the types of a node's program.
+fn node_factory<F, E>(mut start: impl FnMut() -> F + Send + 'static) -> NodeFactory
+where
+    F: Future<Output = Result<(), E>> + Send + 'static,
+    E: Display,
+{
+    Box::new(move || {
+        let process = start();
+        Box::pin(async move { process.await.map_err(|error| format!("{error:#}")) })
+    })
 }
 
 /// Runs test code and converts a panic into an error message. The failure report then includes the seed, which a bare

@@ -10,7 +10,9 @@ use mpcal_values::Value;
 use super::predicate::Part;
 use super::program::{CallFrame, Pc, Process, Program, VariableLocation};
 use crate::ir::normal::End;
-use crate::ir::resolved::{Argument, Expr, ExprKind, FairAction, Observation, Role, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, ExprKind, FairAction, Observation, Role, Standard, VariableId, VariableKind,
+};
 
 /// A description of one `ref` parameter of a process: its name, the variable that it refers to, and how that variable
 /// is accessed.
@@ -53,6 +55,32 @@ impl Program {
             };
             Some(Ref { name: &parameter.name, behind, is_mapped: mapping.is_some(), index_count })
         })
+    }
+
+    /// Returns the standard mapping macro of the `ref` parameter `name` of a process, or `None` if the parameter has no
+    /// mapping macro or one that the model declares.
+    #[must_use]
+    pub fn standard_macro(&self, process: &Process, name: &str) -> Option<Standard> {
+        let instance = &self.model.processes[process.declaration];
+        let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
+        let at = parameters.iter().position(|parameter| *self.model.variable(*parameter).name == *name)?;
+        self.model.mapping_macros[instance.mappings[at]?.index()].standard
+    }
+
+    /// Returns the global variables that the mapping macros of a process receive by `ref`, such as
+    /// budgets. Each entry holds the variable's index and the macro's name.
+    #[must_use]
+    pub fn macro_arguments(&self, process: &Process) -> Vec<(u16, &str)> {
+        let mut found = Vec::new();
+        for id in self.model.processes[process.declaration].mappings.iter().flatten() {
+            let mapping = &self.model.mapping_macros[id.index()];
+            for variable in &mapping.refs {
+                if let VariableLocation::Global(at) = self.location(*variable) {
+                    found.push((at, &*mapping.name));
+                }
+            }
+        }
+        found
     }
 
     /// Returns the name to show for a piece of a process's local state: `pc` for its control state, and otherwise the

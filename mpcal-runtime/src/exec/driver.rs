@@ -16,7 +16,7 @@ use std::task::{Context, Poll};
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
 use crate::exec::stepper::{Outcome, Stepper};
-use crate::host::inspection::Inspection;
+use crate::host::inspection::{Inspection, StepEffects};
 use crate::host::{self, Host};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
@@ -131,8 +131,9 @@ impl<A: Archetype> Driver<A> {
     }
 
     /// Creates a driver around an existing stepper.
-    pub(crate) fn of(stepper: Stepper<A>) -> Self {
+    pub(crate) fn of(mut stepper: Stepper<A>) -> Self {
         let host = host::current().inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
+        stepper.section.observed = host.as_ref().is_some_and(|host| host.observes_effects()).then(Vec::new);
         Self {
             meter: Meter::new(stepper.archetype().name()),
             stepper,
@@ -290,6 +291,9 @@ impl<A: Archetype> Driver<A> {
         self.meter.count(label, CounterKind::Commits);
         tracing::trace!(archetype = self.stepper.archetype().name(), label, "committed");
         if let Some(host) = &self.host {
+            if let Some(accesses) = self.stepper.section.observed.as_mut().map(std::mem::take) {
+                host.committed(&StepEffects { accesses, unflushed: self.stepper.section.barrier().positions() });
+            }
             host.stepped(&|| Inspection::of(self.stepper.archetype()));
         }
     }

@@ -270,6 +270,7 @@ impl<A: Archetype> Stepper<A> {
         if let Some(recorder) = self.section.recorder() {
             recorder.begin();
         }
+        self.section.observed.iter_mut().for_each(Vec::clear);
         let inside = SectionScope::enter();
         self.archetype.step(&mut self.section)?;
         drop(inside);

@@ -1,5 +1,6 @@
 //! The snapshot of an archetype that a host can request after each step. A simulator checks invariants on it.
 
+use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 /// A snapshot of a running archetype's state, taken between two critical sections. Names are spelled as in the model,
@@ -16,4 +17,26 @@ pub struct Inspection {
     pub variables: Vec<(&'static str, Value)>,
     /// The archetype's [`ref` parameters](crate::Archetype::parameters), each with its resource's value if known.
     pub parameters: Vec<(&'static str, Option<Value>)>,
+}
+
+/// The effects of a committed step that an [`Inspection`] does not show.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StepEffects {
+    /// The step's reads and writes, in execution order, except those of [plain
+    /// variables](crate::MappingMacro::is_variable).
+    pub accesses: Vec<Access>,
+    /// The log records that the step wrote or depends on, and that may not be on disk yet. If a crash loses one of
+    /// them, the step is undone, and none of its output has left the node.
+    pub unflushed: Vec<LogPosition>,
+}
+
+/// The position of a record in a write-ahead log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LogPosition {
+    /// The random number that identifies the log. It stays the same when the log is opened again.
+    pub log: u64,
+    /// The record's log sequence number.
+    pub record: u64,
 }

@@ -76,6 +76,9 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         if let Some(recorder) = section.recorder() {
             recorder.access(self.parameter, false, index, &value, self.bound.is_variable());
         }
+        if section.observed.is_some() {
+            self.observe(section, false, index, &value);
+        }
         Ok(value)
     }
 
@@ -87,6 +90,18 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         if let Some(recorder) = section.recorder() {
             recorder.access(self.parameter, true, index, &value, self.bound.is_variable());
         }
+        if section.observed.is_some() {
+            self.observe(section, true, index, &value);
+        }
         self.bound.write(section, index, value)
+    }
+
+    /// Adds an access to those that the host observes.
+    #[cold]
+    fn observe(&self, section: &mut Section, is_write: bool, index: &I, value: &impl Data) {
+        if let Some(accesses) = section.observed.as_mut().filter(|_| !self.bound.is_variable()) {
+            let (parameter, index, value) = (self.parameter.into(), index.to_value(), Some(value.to_value()));
+            accesses.push(mpcal_values::steps::Access { parameter, is_write, index, value });
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use mpcal_values::steps::Access;
 use tokio::runtime::Handle;
 
 use crate::base::error::{Abort, Error, StepResult};
@@ -52,6 +53,8 @@ pub struct Section {
     barrier: FlushBarrier,
     /// The recorder of reads and writes, if the step log is enabled.
     recorder: Option<Box<Recorder>>,
+    /// The reads and writes of the current attempt, if the host [observes](host::Host::observes_effects) them.
+    pub(crate) observed: Option<Vec<Access>>,
 }
 
 impl Section {
@@ -66,6 +69,7 @@ impl Section {
             prints: Vec::new(),
             barrier: FlushBarrier::default(),
             recorder: None,
+            observed: None,
         }
     }
 

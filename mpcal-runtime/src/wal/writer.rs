@@ -19,6 +19,7 @@ use super::record::RecordBody;
 use super::{CompactingStorage, Wal, WalInner, WriteBuffer};
 use crate::base::error::panic_text;
 use crate::host;
+use crate::host::inspection::LogPosition;
 use crate::measure::FlushHistogram;
 
 /// The threshold for flushing inline: a task flushes the log itself, instead of waking the writer thread, only if the
@@ -67,6 +68,7 @@ impl WalWriter {
         self.flushes.record(took);
         self.is_quick = took <= MAX_INLINE_FLUSH;
         log.flushed.store(last, Ordering::Release);
+        host::current().inspect(|host| host.flushed(LogPosition { log: log.nonce, record: last }));
         log.progress.notify_waiters();
         Ok(())
     }

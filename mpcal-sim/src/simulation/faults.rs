@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::time::sleep_until;
 
 use super::plan::{Fault, Plan};
+use super::upgrades::Upgrade;
 use super::world::{NodeId, World};
 
 /// The beginning or the end of a fault.
@@ -15,6 +16,13 @@ use super::world::{NodeId, World};
 pub(super) enum FaultEdge {
     Begins,
     Ends,
+}
+
+/// An entry of a run's schedule.
+#[derive(Clone, Copy)]
+enum Event<'p> {
+    Fault(&'p Fault),
+    Upgrade(&'p Upgrade),
 }
 
 /// The combined effect of the faults that are currently active on a node.
@@ -48,26 +56,44 @@ impl FaultEdge {
 }
 
 impl World {
-    /// Begins and ends each fault of `plan` at its scheduled time.
+    /// Begins and ends each fault of `plan`, and each of `upgrades`, at its scheduled time.
     ///
     /// Returns once all faults have ended and all nodes are running again, but no earlier than `end` after the start of
     /// the run.
-    pub(super) async fn inject_faults(&self, plan: &Plan, end: Duration) {
+    pub(super) async fn inject_faults(&self, plan: &Plan, upgrades: &[Upgrade], end: Duration) {
+        let faults = plan.0.iter().map(|(at, fault)| (*at, Event::Fault(fault), fault.duration()));
+        let upgrades = upgrades.iter().map(|upgrade| (upgrade.at, Event::Upgrade(upgrade), Some(upgrade.downtime)));
         let mut events = Vec::new();
-        for (at, fault) in &plan.0 {
-            events.push((*at, fault, FaultEdge::Begins));
-            events.extend(fault.duration().map(|time| (*at + time, fault, FaultEdge::Ends)));
+        for (at, event, duration) in faults.chain(upgrades) {
+            events.push((at, event, FaultEdge::Begins));
+            events.extend(duration.map(|time| (at + time, event, FaultEdge::Ends)));
         }
         events.sort_by_key(|(at, ..)| *at);
-        for (at, fault, edge) in events {
+        for (at, event, edge) in events {
             sleep_until(self.start() + at).await;
-            if edge == FaultEdge::Begins {
-                self.log(fault);
+            match event {
+                Event::Fault(fault) => {
+                    if edge == FaultEdge::Begins {
+                        self.log(fault);
+                    }
+                    self.apply(fault, edge);
+                }
+                Event::Upgrade(upgrade) => self.upgrade(upgrade, edge),
             }
-            self.apply(fault, edge);
         }
         sleep_until(self.start() + end).await;
         self.end_fault_phase().await;
+    }
+
+    /// Kills a node and replaces its program when `upgrade` begins, or lets the node restart when it ends.
+    fn upgrade(&self, upgrade: &Upgrade, edge: FaultEdge) {
+        for node in self.nodes().filter(|node| self.name(*node) == upgrade.node) {
+            if edge == FaultEdge::Begins {
+                self.log(upgrade);
+                self.install(node, upgrade.version);
+            }
+            self.update_faults(node, |active| edge.apply(&mut active.crashes, 1));
+        }
     }
 
     /// Applies `fault` when it begins, or reverts it when it ends.

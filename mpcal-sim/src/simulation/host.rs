@@ -10,7 +10,7 @@ use std::task::{ready, Context, Poll, Waker};
 use std::time::{Duration, SystemTime};
 
 use mpcal_runtime::host::{Accept, Boxed, DatagramSocket, Disk, Host, Listener, Stream};
-use mpcal_runtime::Inspection;
+use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use parking_lot::Mutex;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::Notify;
@@ -142,6 +142,24 @@ impl Host for SimulatedHost {
         self.world.count_step(self.node, inspect);
         self.world.observe(inspect, |observer, archetype| observer.step(self.world.name(self.node), archetype));
         self.world.check_invariants();
+    }
+
+    fn observes_effects(&self) -> bool {
+        self.world.observes_effects()
+    }
+
+    fn committed(&self, effects: &StepEffects) {
+        self.world.notify_observers(|observer| observer.effects(self.world.name(self.node), effects));
+    }
+
+    fn flushed(&self, last: LogPosition) {
+        if !self.has_ended() {
+            self.world.notify_observers(|observer| observer.flush(self.world.name(self.node), last));
+        }
+    }
+
+    fn recovered(&self, last: LogPosition) {
+        self.world.notify_observers(|observer| observer.recover(self.world.name(self.node), last));
     }
 
     fn run_apart(&self, _: &str, work: Boxed<()>) -> io::Result<()> {

@@ -52,7 +52,7 @@ pub enum Fault {
     /// A targeted fault: a node that reaches the [`Trigger`] may immediately lose power, be killed or be partitioned.
     ///
     /// In `Ambush(trigger, n, duration)`, the fault stays armed for `duration`. During that time, a node is hit with
-    /// probability `1/n` whenever it reaches `trigger`.
+    /// probability `1/n` whenever it reaches `trigger`. If `n` is 0, no node is hit.
     Ambush(Trigger, u32, Duration),
 }
 
@@ -116,6 +116,7 @@ impl fmt::Display for Fault {
             Self::FailedFlush(node) => write!(f, "the next fsync of {node} fails"),
             Self::ClockJump(node, by) => write!(f, "the clock of {node} jumps forward by {by:.1?}"),
             Self::SlowDisk(node, by, time) => write!(f, "disk writes of {node} are delayed by {by:.1?} for {time:.1?}"),
+            Self::Ambush(trigger, 0, time) => write!(f, "no fault hits {trigger} for {time:.1?}"),
             Self::Ambush(trigger, one_in, time) => {
                 write!(f, "faults hit {trigger} with probability 1/{one_in} for {time:.1?}")
             }

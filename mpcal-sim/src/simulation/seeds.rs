@@ -167,7 +167,8 @@ fn is_same_failure(one: &Failure, other: &Failure) -> bool {
 
 /// Formats the report on a failed run.
 fn report<T>(run: &Run<T>) -> String {
-    let Run { seed, plan, fault_indices, outcome, trace, simulated, .. } = run;
+    let Run { seed, fault_indices, outcome, trace, simulated, .. } = run;
+    let plan = schedule(run);
     let failure = outcome.as_ref().err().map(ToString::to_string).unwrap_or_default();
     let fault_indices: Vec<_> = fault_indices.iter().map(ToString::to_string).collect();
     format!(
@@ -178,6 +179,19 @@ fn report<T>(run: &Run<T>) -> String {
         fault_indices.join(","),
         test_command(),
     )
+}
+
+/// Formats the faults and upgrades of a run in chronological order, one per line.
+fn schedule<T>(run: &Run<T>) -> String {
+    if run.upgrades.is_empty() {
+        return run.plan.to_string();
+    }
+    let faults = run.plan.0.iter().map(|(at, fault)| (*at, fault.to_string()));
+    let mut events: Vec<_> =
+        faults.chain(run.upgrades.iter().map(|upgrade| (upgrade.at, upgrade.to_string()))).collect();
+    events.sort_by_key(|(at, _)| *at);
+    let lines: Vec<_> = events.iter().map(|(at, event)| format!("  {:>7.3}s  {event}\n", at.as_secs_f64())).collect();
+    lines.concat()
 }
 
 /// Returns the `cargo test` command that runs the current test. Cargo provides the package name, and the test harness

@@ -70,7 +70,9 @@ impl TargetedFaults {
     }
 
     pub(super) fn arm(&mut self, trigger: Trigger, one_in: u32, time: Duration) {
-        self.armed.push(ArmedTrigger { trigger, one_in, until: Instant::now() + time });
+        if one_in > 0 {
+            self.armed.push(ArmedTrigger { trigger, one_in, until: Instant::now() + time });
+        }
     }
 
     /// Decides at random whether to crash or partition the node `name`, which has just reached the critical point

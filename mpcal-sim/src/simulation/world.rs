@@ -116,7 +116,8 @@ struct RandomStreams {
 /// closure that restarts it.
 pub(super) struct SimulatedNode {
     name: String,
-    start: Mutex<NodeFactory>,
+    /// The node's programs: the one that it starts with, followed by those that it can be upgraded to.
+    programs: Mutex<Vec<NodeFactory>>,
     disk: Arc<SimulatedDisk>,
     /// The drift of the node's clock in parts per million. A positive drift makes the clock faster than the world's.
     drift: i64,
@@ -128,11 +129,13 @@ struct NodeState {
     /// The node's running process and the handle for aborting its main task, or `None` while the node is down.
     incarnation: Option<(Arc<SimulatedHost>, AbortHandle)>,
     faults: ActiveFaults,
+    /// The index of the program that the node runs at its next start.
+    program: usize,
 }
 
 impl SimulatedNode {
-    pub(super) fn new(name: String, start: NodeFactory, drift: i64) -> Self {
-        Self { name, start: Mutex::new(start), disk: Arc::default(), drift, state: Mutex::default() }
+    pub(super) fn new(name: String, programs: Vec<NodeFactory>, drift: i64) -> Self {
+        Self { name, programs: Mutex::new(programs), disk: Arc::default(), drift, state: Mutex::default() }
     }
 }
 
@@ -338,6 +341,25 @@ impl World {
         }
     }
 
+    /// Returns `true` if an observer needs the reads and writes of each step.
+    pub(super) fn observes_effects(&self) -> bool {
+        self.0.checks.lock().observers.iter().any(|observer| observer.needs_effects())
+    }
+
+    /// Passes an event to each observer. Fails the run if an observer panics.
+    pub(super) fn notify_observers(&self, notify: impl Fn(&mut dyn Observe)) {
+        let observers = &mut self.0.checks.lock().observers;
+        if let Err(panic) = catch_panic(|| observers.iter_mut().for_each(|observer| notify(&mut **observer))) {
+            self.fail(Failure::Unchecked(format!("an observer failed: {panic}")));
+        }
+    }
+
+    /// Selects the program that `node` runs from its next start on. `version` counts the node's programs from 1.
+    pub(super) fn install(&self, node: NodeId, version: usize) {
+        self.0.nodes[node.0].state.lock().program = version - 1;
+        self.notify_observers(|observer| observer.upgrade(self.name(node)));
+    }
+
     /// Returns the final result of a run. `workload` is the result that the test's own code returned.
     ///
     /// If the simulator has recorded a failure, such as a violated invariant, that failure is returned instead. This
@@ -387,7 +409,10 @@ impl World {
         let now = self.active_faults(node);
         entry.disk.set_full(now.full_disks > 0);
         match (before.crashes, now.crashes) {
-            (0, 1..) => self.kill(node),
+            (0, 1..) => {
+                self.kill(node);
+                self.notify_observers(|observer| observer.crash(self.name(node)));
+            }
             (1.., 0) => self.start_node(node),
             _ => {}
         }
@@ -406,7 +431,8 @@ impl World {
         let entry = &self.0.nodes[node.0];
         self.log(format_args!("{} starts", entry.name));
         let incarnation = SimulatedHost::new(self.clone(), node, entry.disk.clone());
-        let task = tokio::spawn(within(incarnation.clone(), (entry.start.lock())()));
+        let program = entry.state.lock().program;
+        let task = tokio::spawn(within(incarnation.clone(), (entry.programs.lock()[program])()));
         entry.state.lock().incarnation = Some((incarnation.clone(), task.abort_handle()));
         let world = self.clone();
         tokio::spawn(async move {

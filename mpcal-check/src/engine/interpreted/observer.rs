@@ -7,19 +7,26 @@
 //! When a node crashes, the merged state keeps the node's last values until the node has restarted and taken a step.
 //! This matches what the other nodes see: they cannot distinguish a crashed node from a slow one.
 //!
-//! Some variables of the model cannot be observed. For example, a variable with a mapping macro does not exist on the
-//! nodes, because a real resource takes its place. The observer tracks which variables each predicate reads, and fails
-//! the run with `Failure::Unchecked` if one of them is unobservable. A predicate therefore never passes on the basis of
-//! values that the nodes did not supply.
+//! A variable with a mapping macro does not exist on the nodes, because a real resource takes its place. If all its
+//! macros are standard ones, the module `ghost` derives its value from the reads and writes of each step. Other such
+//! variables cannot be observed. The observer tracks which variables each predicate reads, and fails the run with
+//! `Failure::Unchecked` if one of them is unobservable. A predicate therefore never passes on the basis of values that
+//! the nodes did not supply.
+
+mod ghost;
+mod link;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
 use mpcal_compiler::eval::{BackingVariable, Evaluation, Part, Ref, State};
-use mpcal_runtime::Inspection;
+use mpcal_compiler::trees::Standard;
+use mpcal_runtime::{Inspection, LogPosition, StepEffects};
+use mpcal_values::steps::Access;
 use mpcal_values::{Data, Function, Value};
 
+use self::ghost::{Action, Ghosts, Operation};
 use super::{describe_fault, Interpreted, ModelContext, NamedPredicate, PredicateKind};
 use mpcal_sim::simulation::{Failure, Invariants, Observe};
 
@@ -63,6 +70,10 @@ struct Observer {
     /// Every variable that a predicate has read during the run. At the end of the run, each must have been supplied by
     /// some node. The map's value is the index of the first predicate that read the variable, for the error message.
     accessed: BTreeMap<ObservedVariable, usize>,
+    /// The variables behind standard mapping macros. Their values are copied into `state` at each step.
+    ghosts: Ghosts,
+    /// The reads and writes of the step that is being reported.
+    effects: StepEffects,
 }
 
 /// A piece of the model's state that a predicate can read.
@@ -127,10 +138,21 @@ impl Observer {
         }
         let states = shared.program.initial().map_err(|fault| describe_fault(&shared.sources, &fault))?;
         let state = states.into_iter().next().ok_or("the model has no initial state")?;
-        let mut hidden = BTreeMap::new();
+        let (mut hidden, mut ghosts) = (BTreeMap::new(), Ghosts::default());
         for (n, process) in state.processes.iter().enumerate() {
             for parameter in shared.program.refs(process).filter(|parameter| parameter.is_mapped) {
-                hidden.insert(ObservedVariable::behind(&parameter, n), "is behind a mapping macro".to_owned());
+                let variable = ObservedVariable::behind(&parameter, n);
+                match shared.program.standard_macro(process, parameter.name).and(variable.value(&state)) {
+                    Some(initial) => ghosts.add(variable, initial),
+                    None => _ = hidden.insert(variable, "is behind a mapping macro".to_owned()),
+                }
+            }
+            for (at, name) in shared.program.macro_arguments(process) {
+                let why = format!(
+                    "only the mapping macro `{name}` changes: a budget bounds the model checker and has no value in a \
+                     simulation, so remove the invariant from the simulation's configuration"
+                );
+                hidden.entry(ObservedVariable::Global(at.into())).or_insert(why);
             }
         }
         Ok(Self {
@@ -142,6 +164,8 @@ impl Observer {
             owners: BTreeMap::new(),
             hidden,
             accessed: BTreeMap::new(),
+            ghosts,
+            effects: StepEffects::default(),
         })
     }
 
@@ -206,7 +230,7 @@ impl Observer {
     fn update(&mut self, n: usize, archetype: &Inspection) {
         let Self { shared, state, hidden, .. } = self;
         shared.program.restore(&mut state.processes[n], archetype.label, &archetype.variables);
-        for parameter in shared.program.refs(&shared.first[n]) {
+        for parameter in shared.program.refs(&shared.first[n]).filter(|parameter| !parameter.is_mapped) {
             let variable = ObservedVariable::behind(&parameter, n);
             let Some(value) = parameter_value(archetype, &parameter).filter(|_| !hidden.contains_key(&variable)) else {
                 continue;
@@ -216,6 +240,46 @@ impl Observer {
             let merged = whole.and_then(|whole| Some(Value::function(function(value)?.merge(function(&whole)?))));
             variable.set(state, merged.unwrap_or_else(|| value.clone()));
         }
+    }
+
+    /// Returns the `ref` parameters of process `n` that have a standard mapping macro.
+    fn standard_parameters(&self, n: usize) -> impl Iterator<Item = (Ref<'_>, Standard)> {
+        let (program, process) = (&self.shared.program, &self.shared.first[n]);
+        program.refs(process).filter_map(move |own| Some((own, program.standard_macro(process, own.name)?)))
+    }
+
+    /// Returns the operation on a ghost variable that an `access` by process `n` amounts to, if any.
+    fn operation(&self, n: usize, access: Access) -> Option<Operation> {
+        let (parameter, standard) = self.standard_parameters(n).find(|(own, _)| *own.name == *access.parameter)?;
+        let indices = match (parameter.index_count, access.index) {
+            (0, _) => Vec::new(),
+            (2.., Value::Seq(several)) => several.iter().cloned().collect(),
+            (_, one) => vec![one],
+        };
+        let action = if access.is_write { Action::Write(access.value?) } else { Action::Read(access.value?) };
+        let variable = ObservedVariable::behind(&parameter, n);
+        Some(Operation { variable, standard, process: self.process_id(n), indices, action })
+    }
+
+    fn process_id(&self, n: usize) -> Value {
+        self.state.processes[n].id().cloned().unwrap_or(Value::DEFAULT_INIT)
+    }
+
+    /// Copies the values of the ghost variables into the model's state, and hides those that have become unknown.
+    fn update_ghosts(&mut self) {
+        for (variable, value) in self.ghosts.values() {
+            match value {
+                Ok(value) => variable.set(&mut self.state, value.clone()),
+                Err(why) => _ = self.hidden.entry(variable).or_insert_with(|| why.clone()),
+            }
+        }
+    }
+
+    /// Returns the reason why the value of a ghost variable may be wrong: a process that accesses it was not observed.
+    fn missing_process(&self, variable: ObservedVariable) -> Option<String> {
+        let uses = |n: usize| self.standard_parameters(n).any(|(own, _)| ObservedVariable::behind(&own, n) == variable);
+        let missing = (0..self.state.processes.len()).find(|n| !self.nodes.contains_key(n) && uses(*n))?;
+        Some(format!("is also used by {}, a process that no node runs", self.shared.name(&self.shared.first[missing])))
     }
 
     /// Checks the invariant or action property with the given `index`, after process `n` has taken a step.
@@ -282,8 +346,7 @@ impl Observer {
                 _ => variable.value(&self.state).map(|value| value.to_string()),
             };
             let Some(value) = value else { continue };
-            let more = if value.chars().count() > MAX_VALUE_CHARS { " …" } else { "" };
-            let _ = write!(text, "\n    {} = {value:.MAX_VALUE_CHARS$}{more}", self.name(variable));
+            let _ = write!(text, "\n    {} = {}", self.name(variable), shortened(&value));
         }
         text
     }
@@ -303,9 +366,14 @@ impl Observe for Observer {
     fn start(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
         let Some(n) = self.find(archetype)? else { return Ok(()) };
         let shared = self.shared.clone();
-        for parameter in shared.program.refs(&shared.first[n]) {
-            if let Err(why) = self.register_owner(node, n, &parameter, archetype) {
-                self.hidden.entry(ObservedVariable::behind(&parameter, n)).or_insert(why);
+        for parameter in shared.program.refs(&shared.first[n]).filter(|parameter| !parameter.is_mapped) {
+            let variable = ObservedVariable::behind(&parameter, n);
+            let registered = match self.ghosts.contains(variable) {
+                true => Err(format!("{} also accesses without a mapping macro", shared.name(&shared.first[n]))),
+                false => self.register_owner(node, n, &parameter, archetype),
+            };
+            if let Err(why) = registered {
+                self.hidden.entry(variable).or_insert(why);
             }
         }
         if let Some(other) = self.nodes.insert(n, node.to_owned()).filter(|other| other != node) {
@@ -316,13 +384,21 @@ impl Observe for Observer {
     }
 
     fn step(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
+        let StepEffects { accesses, unflushed, .. } = std::mem::take(&mut self.effects);
         let Some(n) = self.find(archetype)? else { return Ok(()) };
         let (shared, last) = (self.shared.clone(), self.state.clone());
         // The processes of a node restart together, so all of their snapshots are applied before the node's first step.
         let starting: Vec<_> = self.starting.extract_if(.., |_, (of, _)| of == node).collect();
         starting.iter().for_each(|(n, (_, archetype))| self.update(*n, archetype));
+        if !starting.is_empty() {
+            self.ghosts.roll_back(node);
+        }
+        self.update_ghosts();
         let before = self.state.clone();
         self.update(n, archetype);
+        let operations = accesses.into_iter().filter_map(|access| self.operation(n, access)).collect();
+        self.ghosts.apply(node, operations, unflushed);
+        self.update_ghosts();
         // Action properties apply to the step alone, not to a restart. A stuttering step satisfies them trivially.
         let steps = if before == self.state { &[][..] } else { &shared.steps };
         shared.invariants.iter().chain(steps).try_for_each(|index| self.check_predicate(*index, n, [&last, &before]))
@@ -337,8 +413,10 @@ impl Observe for Observer {
             let is_owned = |at, entry| self.owners.contains_key(&(at, entry));
             let has_entries =
                 |at| function(&self.state.globals[at]).is_some_and(|all| all.keys().all(|key| is_owned(at, Some(key))));
+            let missing = self.missing_process(*variable);
             let why = match *variable {
                 _ if let Some(why) = self.hidden.get(variable) => Some(&**why),
+                _ if self.ghosts.contains(*variable) => missing.as_deref(),
                 ObservedVariable::Global(at) => (!is_owned(at, None) && !has_entries(at))
                     .then_some("is not completely bound on the simulated nodes"),
                 ObservedVariable::Of(n, _) => {
@@ -348,6 +426,45 @@ impl Observe for Observer {
             why.map_or(Ok(()), |why| Err(self.unchecked(*index, *variable, why)))
         })
     }
+
+    fn needs_effects(&self) -> bool {
+        !self.ghosts.is_empty()
+    }
+
+    fn effects(&mut self, _: &str, effects: &StepEffects) {
+        self.effects.clone_from(effects);
+    }
+
+    fn flush(&mut self, _: &str, last: LogPosition) {
+        self.ghosts.settle(last, false);
+    }
+
+    fn crash(&mut self, node: &str) {
+        let mut operations = Vec::new();
+        for (&n, _) in self.nodes.iter().filter(|(_, own)| *own == node) {
+            for (parameter, standard) in self.standard_parameters(n).filter(|(_, own)| *own == Standard::Crash) {
+                let (variable, process) = (ObservedVariable::behind(&parameter, n), self.process_id(n));
+                let indices = vec![process.clone(); parameter.index_count];
+                operations.push(Operation { variable, standard, process, indices, action: Action::Crash });
+            }
+        }
+        self.ghosts.apply(node, operations, Vec::new());
+    }
+
+    fn recover(&mut self, _: &str, last: LogPosition) {
+        self.ghosts.settle(last, true);
+    }
+
+    fn upgrade(&mut self, _: &str) {
+        self.ghosts.has_upgrades = true;
+    }
+}
+
+/// Formats a value for a failure report.
+fn shortened(value: &impl ToString) -> String {
+    let text = value.to_string();
+    let more = if text.chars().count() > MAX_VALUE_CHARS { " …" } else { "" };
+    format!("{text:.MAX_VALUE_CHARS$}{more}")
 }
 
 /// Looks up the current value behind a `ref` parameter in `archetype`, a snapshot of a running process. Returns `None`
