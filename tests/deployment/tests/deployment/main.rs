@@ -2,3 +2,6 @@
 
 mod constants;
 mod diff;
+mod frames;
+mod upgrades;
+mod warnings;
