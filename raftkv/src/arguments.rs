@@ -68,6 +68,10 @@ pub(crate) struct Arguments {
 
     #[command(flatten)]
     pub demo: Demo,
+
+    /// Talk to older servers and clients, which do not authenticate their frames, during a rolling upgrade
+    #[arg(long, global = true)]
+    pub allow_wire_5: bool,
 }
 
 /// A subcommand of `raftkv`.

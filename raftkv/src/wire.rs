@@ -4,6 +4,10 @@
 //! responds with an `Introduction` that authenticates the nonce, and the server sends a [`Welcome`] or the reason for
 //! rejecting the client. An unauthenticated client learns nothing about the cluster.
 //!
+//! If the server has a secret, its nonce starts with a marker. The client then adds a nonce of its own, and everything
+//! from the `Welcome` on travels in records that are authenticated with keys derived from the secret and both nonces.
+//! Clients and servers of commit b166118 have no records, and are refused unless the operator allows them.
+//!
 //! After the handshake, the client sends [`ClientRequest`]s and the server sends [`ServerResponse`]s.
 
 mod compat;
@@ -16,8 +20,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
+use mpcal_runtime::compat::is_wire_5_allowed;
 use mpcal_runtime::host::{self, Stream};
-use mpcal_runtime::resource::Secret;
+use mpcal_runtime::resource::{FrameKey, Secret};
 use mpcal_runtime::value::Str;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -29,6 +34,11 @@ use crate::model::{Change, Command, ReplyRecord, Request, Wish};
 
 /// The version of this protocol.
 const VERSION: u16 = 1;
+/// The version in the `Introduction` of a client that authenticates its frames.
+const VERSION_WITH_MACS: u16 = 2;
+/// The first bytes of the nonce of a server that authenticates its frames. Every client's proof covers the nonce, so
+/// removing the marker makes the handshake fail.
+const NONCE_MARKER: &[u8] = b"RKV2";
 /// The maximum size of a frame from a client, in bytes.
 pub const MAX_FRAME: usize = 1 << 20;
 /// The maximum size of a frame from a server, in bytes. One response can contain the values of many keys.
@@ -42,6 +52,8 @@ pub const WATCH_POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// A string that names this protocol, and is an input to the handshake's message authentication code (MAC). A MAC that
 /// was computed with the same secret for another protocol is therefore not valid here.
 const PURPOSE: &[u8] = b"raftkv client";
+/// The replacement for `PURPOSE` on a connection with authenticated frames.
+const PURPOSE_WITH_MACS: &str = "raftkv client 2";
 
 type Nonce = [u8; 16];
 
@@ -198,8 +210,13 @@ fn split(stream: Stream, max_read: usize, max_written: usize) -> (Reader, Writer
     (Reader(FramedRead::new(reader, codec(max_read))), Writer(FramedWrite::new(writer, codec(max_written))))
 }
 
-fn sign(secret: &Secret, nonce: &Nonce) -> [u8; 32] {
-    secret.sign(&[PURPOSE, nonce])
+/// Makes both halves of a connection authenticate all further frames.
+fn authenticate_frames(reader: &mut Reader, writer: &mut Writer, receiving: FrameKey, sending: FrameKey) {
+    let buffered = reader.0.read_buffer_mut().split();
+    let plain = std::mem::replace(reader.0.get_mut(), Box::new(tokio::io::empty()));
+    *reader.0.get_mut() = Box::new(receiving.reader(plain, &buffered));
+    let plain = std::mem::replace(writer.0.get_mut(), Box::new(tokio::io::sink()));
+    *writer.0.get_mut() = Box::new(sending.writer(plain));
 }
 
 /// Performs the server's side of the handshake.
@@ -208,15 +225,36 @@ fn sign(secret: &Secret, nonce: &Nonce) -> [u8; 32] {
 /// Fails if the client does not know the secret or uses another protocol version, or if the connection fails.
 pub async fn accept(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) -> io::Result<(Reader, Writer)> {
     let (mut reader, mut writer) = split(stream, MAX_FRAME, MAX_RESPONSE_FRAME);
-    let nonce = host::random_bytes()?;
+    let mut nonce: Nonce = host::random_bytes()?;
+    if secret.is_some() {
+        nonce[..NONCE_MARKER.len()].copy_from_slice(NONCE_MARKER);
+    }
     writer.send(&Greeting { version: VERSION, nonce }).await?;
-    let introduction: Introduction = reader.next().await?;
-    let is_authenticated =
-        |secret: &Secret| introduction.proof.is_some_and(|proof| secret.verify(&[PURPOSE, &nonce], &proof));
+    let Introduction { version, proof } = reader.next().await?;
+    let proves = |secret: &Secret, parts: &[&[u8]]| proof.is_some_and(|proof| secret.verify(parts, &proof));
+    let other_secret = "the server has another secret, see --secret-file";
     let verdict: Result<&Welcome, &str> = match secret {
-        _ if introduction.version != VERSION => Err("the server has another version of raftkv"),
-        Some(secret) if !is_authenticated(secret) => Err("the server has another secret, see --secret-file"),
-        _ => Ok(welcome),
+        Some(secret) if version == VERSION_WITH_MACS => {
+            let theirs: Nonce = reader.next().await?;
+            if proves(secret, &[PURPOSE_WITH_MACS.as_bytes(), &nonce, &theirs]) {
+                writer.send(&Ok::<(), &str>(())).await?;
+                let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&nonce, &theirs]);
+                authenticate_frames(&mut reader, &mut writer, client, server);
+                writer.send(welcome).await?;
+                return Ok((reader, writer));
+            }
+            Err(other_secret)
+        }
+        _ if version != VERSION => Err("the server has another version of raftkv"),
+        Some(secret) if !proves(secret, &[PURPOSE, &nonce]) => Err(other_secret),
+        Some(_) if !is_wire_5_allowed() => {
+            Err("this client does not authenticate its frames: upgrade it, or start the server with --allow-wire-5")
+        }
+        Some(_) => {
+            tracing::warn!("an older client does not authenticate its frames: upgrade it, then remove --allow-wire-5");
+            Ok(welcome)
+        }
+        None => Ok(welcome),
     };
     writer.send(&verdict).await?;
     verdict.map(|_| (reader, writer)).map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
@@ -233,9 +271,30 @@ pub async fn connect(to: SocketAddr, secret: Option<&Secret>) -> io::Result<(Wel
         let why = format!("the server uses protocol version {}, but this client uses {VERSION}", greeting.version);
         return Err(io::Error::new(ErrorKind::Unsupported, why));
     }
-    let proof = secret.map(|secret| sign(secret, &greeting.nonce));
+    let denied = |why: String| io::Error::new(ErrorKind::PermissionDenied, why);
+    match secret {
+        Some(secret) if greeting.nonce.starts_with(NONCE_MARKER) => {
+            let nonce: Nonce = host::random_bytes()?;
+            let proof = Some(secret.sign(&[PURPOSE_WITH_MACS.as_bytes(), &greeting.nonce, &nonce]));
+            writer.add(&Introduction { version: VERSION_WITH_MACS, proof }).await?;
+            writer.send(&nonce).await?;
+            reader.next::<Result<(), String>>().await?.map_err(denied)?;
+            let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&greeting.nonce, &nonce]);
+            authenticate_frames(&mut reader, &mut writer, server, client);
+            return Ok((reader.next().await?, reader, writer));
+        }
+        Some(_) if !is_wire_5_allowed() => {
+            let why = "the server does not authenticate its frames: if it has no secret, omit --secret-file; if it is \
+                       an older version, upgrade it or pass --allow-wire-5";
+            return Err(denied(why.to_owned()));
+        }
+        Some(_) => {
+            tracing::warn!("server {to} does not authenticate its frames: upgrade it, then remove --allow-wire-5")
+        }
+        None => {}
+    }
+    let proof = secret.map(|secret| secret.sign(&[PURPOSE, &greeting.nonce]));
     writer.send(&Introduction { version: VERSION, proof }).await?;
-    let answer: Result<Welcome, String> = reader.next().await?;
-    let welcome = answer.map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))?;
+    let welcome = reader.next::<Result<Welcome, String>>().await?.map_err(denied)?;
     Ok((welcome, reader, writer))
 }
