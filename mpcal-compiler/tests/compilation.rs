@@ -351,3 +351,17 @@ fn import_is_not_a_reserved_word() {
     let block = "variables x = 0, import = 1; process (p = 1) { a: import := import + x; }";
     assert!(rust_of("Naturals", block).contains("pub import:"));
 }
+
+#[test]
+fn a_link_and_its_broadcast_have_the_types_of_the_identifiers_and_messages() {
+    let rust = rust_of(
+        "Naturals, Sequences, TLC",
+        r#"import Broadcast, ReliableLink;
+           archetype A(ref all) { a: all := [n \in {"b"} |-> TRUE]; }
+           archetype B(ref net[_]) { b: await net[self]; }
+           variables net = [n \in {"b"} |-> <<>>];
+           process (x = "a") == instance A(ref net) mapping net via Broadcast;
+           process (y = "b") == instance B(ref net[_]) mapping net[_] via ReliableLink;"#,
+    );
+    assert!(rust.contains("rt::Seq<bool>") && !rust.contains("i64") && !rust.contains("rt::Value"), "{rust}");
+}

@@ -27,8 +27,10 @@ pub(crate) enum Contents {
     Bool,
     Int,
     Set,
-    /// The empty function, `<<>>`.
+    /// A function from processes, which starts as `<<>>`.
     Empty,
+    /// A function from senders to sequences of messages, which starts as `<<>>`.
+    Mailbox,
     /// A function from receivers to empty mailboxes.
     Mailboxes,
 }
@@ -43,13 +45,13 @@ pub(crate) struct Requirements {
 
 /// Returns the text of a macro's file, and the macro's requirements.
 fn entry(standard: Standard) -> (&'static str, RangeInclusive<usize>, Contents) {
-    use Contents::{Bool, Empty, Int, Mailboxes, Set};
+    use Contents::{Bool, Empty, Int, Mailbox, Mailboxes, Set};
     match standard {
-        Standard::ReliableLink => (include_str!("standard/reliable_link.mpcal"), 1..=1, Empty),
-        Standard::BoundedLink => (include_str!("standard/bounded_link.mpcal"), 1..=1, Empty),
-        Standard::LossyLink => (include_str!("standard/lossy_link.mpcal"), 1..=1, Empty),
-        Standard::ReorderingLink => (include_str!("standard/reordering_link.mpcal"), 1..=1, Empty),
-        Standard::DurableLink => (include_str!("standard/durable_link.mpcal"), 1..=1, Empty),
+        Standard::ReliableLink => (include_str!("standard/reliable_link.mpcal"), 1..=1, Mailbox),
+        Standard::BoundedLink => (include_str!("standard/bounded_link.mpcal"), 1..=1, Mailbox),
+        Standard::LossyLink => (include_str!("standard/lossy_link.mpcal"), 1..=1, Mailbox),
+        Standard::ReorderingLink => (include_str!("standard/reordering_link.mpcal"), 1..=1, Mailbox),
+        Standard::DurableLink => (include_str!("standard/durable_link.mpcal"), 1..=1, Mailbox),
         Standard::Broadcast => (include_str!("standard/broadcast.mpcal"), 0..=0, Mailboxes),
         Standard::LossyBroadcast => (include_str!("standard/lossy_broadcast.mpcal"), 0..=0, Mailboxes),
         Standard::Timer => (include_str!("standard/timer.mpcal"), 0..=1, Bool),

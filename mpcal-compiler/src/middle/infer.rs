@@ -35,6 +35,7 @@ mod rules;
 mod show;
 mod signature;
 mod solve;
+mod standard;
 mod tags;
 mod untyped;
 

@@ -424,3 +424,25 @@ fn a_message_overtaken_by_many_others_is_accepted() {
     let (code, output) = check(block, &[("log.jsonl", &steps.map(line).collect::<String>())], &[]);
     assert_eq!(code, Some(0), "{output}");
 }
+
+/// A standard macro may fail more often than its budget allows. Any other `ref` argument keeps its changes.
+#[test]
+fn only_the_budgets_of_standard_macros_are_never_spent() {
+    let block = |budget: u32| {
+        format!(
+            "import FailureDetector;
+             mapping macro Next(ref n) {{ read {{ n := n + 1; yield n; }} write {{ yield $value; }} }}
+             archetype A(ref down[_], ref next) variables n = 0; {{ go: while (TRUE) {{ await down[1]; n := next; }}; }}
+             variables down = <<FALSE>>, next = 0, count = 0, mistakes = {budget};
+             process (a = 1) == instance A(ref down[_], ref next)
+               mapping down[_] via FailureDetector(ref mistakes) mapping next via Next(ref count);"
+        )
+    };
+    for (budget, values, expected) in [(1, [1, 2, 3], 0), (1, [1, 1, 1], 1), (0, [1, 2, 3], 1)] {
+        let steps = values.iter().zip(1..).map(|(value, time)| {
+            line(time, &format!(r#"{{"read":"down","index":1,"value":true}},{{"read":"next","value":{value}}}"#))
+        });
+        let (code, output) = check(&block(budget), &[("log.jsonl", &steps.collect::<String>())], &[]);
+        assert_eq!(code, Some(expected), "{budget}, {values:?}: {output}");
+    }
+}

@@ -36,7 +36,11 @@ fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &
         );
         return;
     }
-    let (depth, leaf) = if contents == Contents::Mailboxes { (1, Contents::Empty) } else { (count, contents) };
+    let (depth, leaf) = match contents {
+        Contents::Mailboxes => (1, Contents::Empty),
+        Contents::Mailbox => (count, Contents::Empty),
+        Contents::Bool | Contents::Int | Contents::Set | Contents::Empty => (count, contents),
+    };
     let wrong = match argument {
         Argument::Ref(global, ..) => wrong_initial(model, *global, depth, leaf),
         Argument::Value(e) => (!may_fit(model, e, depth, leaf)).then_some(e.span),
@@ -46,7 +50,7 @@ fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &
             Contents::Bool => "FALSE",
             Contents::Int => "2",
             Contents::Set => "{}",
-            Contents::Empty | Contents::Mailboxes => "<<>>",
+            Contents::Empty | Contents::Mailbox | Contents::Mailboxes => "<<>>",
         };
         let example = if depth == 0 { value.to_owned() } else { format!("[n \\in Nodes |-> {value}]") };
         out.push(

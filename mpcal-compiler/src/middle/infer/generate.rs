@@ -172,6 +172,7 @@ impl Generator<'_> {
                 self.refs.insert(id, r);
             }
         }
+        self.standard_constraints(&model);
         for g in &model.globals {
             self.initial(&model, *g);
         }

@@ -21,7 +21,8 @@ fn generated_code_has_the_states_of_the_model() {
 
 #[test]
 fn the_interpreter_has_the_states_of_the_model() {
-    let compilation = Config::new().compilation(Path::new(env!("CARGO_MANIFEST_DIR")).join("models/budgets.tla")).unwrap();
+    let compilation =
+        Config::new().compilation(&Path::new(env!("CARGO_MANIFEST_DIR")).join("models/budgets.tla")).unwrap();
     let mut search = SearchOptions::default();
     search.limits.deadlock = false;
     let report = Interpreted::with_warnings(&compilation, None).unwrap().check(&search, &|_| {}).unwrap();

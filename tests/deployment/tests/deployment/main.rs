@@ -3,5 +3,6 @@
 mod constants;
 mod diff;
 mod frames;
+mod language;
 mod upgrades;
 mod warnings;

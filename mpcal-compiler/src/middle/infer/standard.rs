@@ -1,0 +1,52 @@
+//! The known types of the variables behind standard mapping macros.
+//!
+//! Several macros keep a function from processes, which starts as `<<>>`. Inference alone would take that value for a
+//! sequence, and add integers to the type of the process identifiers.
+
+use super::generate::{Generator, RefTypeVars};
+use super::solve::{Term, TypeId};
+use crate::front::standard::{requirements, Contents};
+use crate::ir::resolved::{Argument, Model};
+
+impl Generator<'_> {
+    /// Generates the constraints that the standard macros imply. It must run before any initial value is visited.
+    pub(super) fn standard_constraints(&mut self, model: &Model) {
+        for process in &model.processes {
+            let parameters = &model.archetypes[process.archetype.index()].parameters;
+            for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
+                let standard = mapping.and_then(|id| model.mapping_macros[id.index()].standard);
+                if let (Some(standard), Argument::Ref(global, ..), Some(types)) =
+                    (standard, argument, self.refs.get(parameter).cloned())
+                {
+                    self.constrain_contents(requirements(standard).contents, self.variables[global.index()], &types);
+                }
+            }
+        }
+    }
+
+    /// Constrains `variable`, the type of a global variable, and `parameter`, the types with which it is accessed.
+    fn constrain_contents(&mut self, contents: Contents, variable: TypeId, parameter: &RefTypeVars) {
+        let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
+        let mut stored = match contents {
+            Contents::Bool | Contents::Int | Contents::Set => return,
+            Contents::Empty => self.solver.term(Term::Function(process, value)),
+            Contents::Mailbox | Contents::Mailboxes => {
+                let queue = self.solver.term(Term::Seq(value));
+                self.solver.term(Term::Function(process, queue))
+            }
+        };
+        // One network carries the messages of every link and broadcast over the variable, so they have one type.
+        if contents == Contents::Mailbox {
+            self.solver.require_same(value, parameter.read);
+            self.solver.require_same(value, parameter.write);
+        } else if contents == Contents::Mailboxes {
+            let messages = self.solver.term(Term::Function(receiver, value));
+            self.solver.require_same(messages, parameter.write);
+            stored = self.solver.term(Term::Function(receiver, stored));
+        }
+        for index in parameter.indices.iter().rev() {
+            stored = self.solver.term(Term::Function(*index, stored));
+        }
+        self.solver.require_same(variable, stored);
+    }
+}
