@@ -363,5 +363,6 @@ fn a_link_and_its_broadcast_have_the_types_of_the_identifiers_and_messages() {
            process (x = "a") == instance A(ref net) mapping net via Broadcast;
            process (y = "b") == instance B(ref net[_]) mapping net[_] via ReliableLink;"#,
     );
-    assert!(rust.contains("rt::Seq<bool>") && !rust.contains("i64") && !rust.contains("rt::Value"), "{rust}");
+    assert!(rust.contains("pub net: rt::Function<rt::Str, rt::Function<rt::Str, rt::Seq<bool>>>"), "{rust}");
+    assert!(rust.contains("rt::Bound<(), rt::Function<rt::Str, bool>> + Broadcast"), "{rust}");
 }

@@ -28,7 +28,7 @@ impl Generator<'_> {
     fn constrain_contents(&mut self, contents: Contents, variable: TypeId, parameter: &RefTypeVars) {
         let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
         let mut stored = match contents {
-            Contents::Bool | Contents::Int | Contents::Set => return,
+            Contents::Bool | Contents::Int | Contents::Set => value,
             Contents::Empty => self.solver.term(Term::Function(process, value)),
             Contents::Mailbox | Contents::Mailboxes => {
                 let queue = self.solver.term(Term::Seq(value));
@@ -44,6 +44,7 @@ impl Generator<'_> {
             self.solver.require_same(messages, parameter.write);
             stored = self.solver.term(Term::Function(receiver, stored));
         }
+        // The index has the type of the variable's keys, even if those mix integers and model values.
         for index in parameter.indices.iter().rev() {
             stored = self.solver.term(Term::Function(*index, stored));
         }
