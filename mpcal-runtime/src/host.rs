@@ -54,6 +54,7 @@ pub use self::disk::{Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub(crate) use self::network::{log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
+pub(crate) use self::os::create_private_file;
 use self::os::Os;
 
 /// A boxed future that can be sent to another thread.

@@ -71,7 +71,7 @@ impl StepLog {
     /// # Errors
     /// Fails if the file cannot be created or written.
     pub fn create(path: impl AsRef<Path>) -> io::Result<Self> {
-        let mut out = File::create(path)?;
+        let mut out = crate::host::create_private_file(path)?;
         out.write_all(HEAD)?;
         let out = FrameEncoder::with_frame_info(FrameInfo::new().block_mode(BlockMode::Linked), BufWriter::new(out));
         let writer = StepLogWriter {

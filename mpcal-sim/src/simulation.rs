@@ -54,6 +54,7 @@ mod datagrams;
 mod disk;
 mod faults;
 mod host;
+mod names;
 mod network;
 mod plan;
 mod seeds;
@@ -120,6 +121,7 @@ pub struct Simulation {
     nodes: Vec<(String, NodeFactory)>,
     next_programs: Vec<NextProgram>,
     checks: Checks,
+    names: names::Names,
     recovery_timeout: Duration,
 }
 
@@ -249,6 +251,7 @@ impl Simulation {
             nodes: Vec::new(),
             next_programs: Vec::new(),
             checks: Checks::default(),
+            names: names::Names::new(),
             recovery_timeout: Duration::from_secs(60),
         }
     }
@@ -427,7 +430,18 @@ impl Simulation {
         self,
         workload: impl FnOnce(World) -> F,
     ) -> Run<T> {
-        let Self { seed, only, trace, faults, fixed_faults, nodes, mut next_programs, checks, recovery_timeout } = self;
+        let Self {
+            seed,
+            only,
+            trace,
+            faults,
+            fixed_faults,
+            nodes,
+            mut next_programs,
+            checks,
+            names: host_names,
+            recovery_timeout,
+        } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
         if let Some(name) =
@@ -462,6 +476,7 @@ impl Simulation {
             })
             .collect();
         let world = World::new(seeds, nodes, checks, trace);
+        *world.network().names.lock() = host_names;
         world.nodes().for_each(|node| world.start_node(node));
         let life = SimulatedHost::new(world.clone(), world.workload_id(), std::sync::Arc::default());
         let mut workload = pin!(within(life, workload(world.clone())));

@@ -17,6 +17,7 @@
 //! ```
 
 mod compat;
+mod directory;
 mod watch;
 
 use std::collections::{BTreeMap, HashMap};
@@ -25,7 +26,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpcal_runtime::host;
+use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::resource::{
     input, output, Batched, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer,
 };
@@ -36,12 +37,13 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use self::directory::Directory;
 use crate::model::{
     self, Action, Answered, Asked, ClientParameters, Command, Constants, Content, Outcome, Queued, Reply, ReplyRecord,
     Report, Request, Sometimes,
 };
 use crate::wire::{self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME};
-use crate::{defaults, text};
+use crate::{defaults, network, text};
 
 pub use self::watch::{Event, Watcher};
 
@@ -128,7 +130,7 @@ pub struct Client {
     /// session from this pool or starts a new one.
     idle: Mutex<Vec<ClientSession>>,
     timeout: Duration,
-    secret: Option<Secret>,
+    directory: Arc<Directory>,
     _links: JoinSet<()>,
 }
 
@@ -185,10 +187,23 @@ impl Client {
     /// # Errors
     /// Returns [`Error::Unreachable`] if no endpoint completes the handshake.
     pub async fn connect(endpoints: &[SocketAddr], secret: Option<Secret>, timeout: Duration) -> Result<Self, Error> {
+        Self::discover(&endpoints.iter().copied().map(Address::from).collect::<Vec<_>>(), secret, timeout).await
+    }
+
+    /// Connects like [`connect`](Self::connect), to endpoints that may be names.
+    ///
+    /// Whenever a server cannot be reached, the client asks the endpoints and the other servers for its new address.
+    ///
+    /// # Errors
+    /// Returns [`Error::Unreachable`] if no endpoint completes the handshake.
+    pub async fn discover(endpoints: &[Address], secret: Option<Secret>, timeout: Duration) -> Result<Self, Error> {
         let mut errors = Vec::new();
         for endpoint in endpoints {
-            match host::timeout(HANDSHAKE_TIMEOUT.min(timeout), wire::connect(*endpoint, secret.as_ref())).await {
-                Ok(Ok((welcome, ..))) => return Ok(Self::new(welcome.servers, secret, timeout)),
+            match host::timeout(HANDSHAKE_TIMEOUT.min(timeout), wire::connect_to(endpoint, secret.as_ref())).await {
+                Ok(Ok((welcome, ..))) => {
+                    let servers = welcome.servers.into_iter().map(|(id, socket)| (id, socket.into())).collect();
+                    return Ok(Self::start(servers, endpoints.to_vec(), secret, timeout));
+                }
                 Ok(Err(error)) => errors.push(format!("{endpoint}: {error}")),
                 Err(elapsed) => errors.push(format!("{endpoint}: {elapsed}")),
             }
@@ -201,15 +216,35 @@ impl Client {
     /// `timeout` applies to each command.
     #[must_use]
     pub fn new(addresses: BTreeMap<i64, SocketAddr>, secret: Option<Secret>, timeout: Duration) -> Self {
+        Self::with_addresses(addresses.into_iter().map(|(id, socket)| (id, socket.into())).collect(), secret, timeout)
+    }
+
+    /// Creates a client like [`new`](Self::new), with addresses that may be names.
+    pub(crate) fn with_addresses(servers: BTreeMap<i64, Address>, secret: Option<Secret>, timeout: Duration) -> Self {
+        Self::start(servers, Vec::new(), secret, timeout)
+    }
+
+    fn start(
+        servers: BTreeMap<i64, Address>,
+        endpoints: Vec<Address>,
+        secret: Option<Secret>,
+        timeout: Duration,
+    ) -> Self {
+        let (addresses, directory) =
+            (network::unresolved(&servers), Arc::new(Directory::new(servers, endpoints, secret)));
         let (mut links, routes, mut requests) = (JoinSet::new(), Arc::new(SessionRoutes::default()), BTreeMap::new());
-        for (server, address) in &addresses {
+        for server in addresses.keys() {
             let (request, outgoing) = output(MAX_REQUESTS);
             requests.insert(*server, request);
-            links.spawn(host::task(run_connection(*address, secret.clone(), outgoing, routes.clone())));
+            links.spawn(host::task(run_connection(*server, directory.clone(), outgoing, routes.clone())));
+        }
+        if directory.discovers() {
+            let directory = directory.clone();
+            links.spawn(host::task(async move { directory.keep_fresh().await }));
         }
         let constants = Arc::new(defaults::constants(addresses.len(), 0));
         let idle = Mutex::default();
-        Self { constants, addresses, requests, routes, idle, timeout, secret, _links: links }
+        Self { constants, addresses, requests, routes, idle, timeout, directory, _links: links }
     }
 
     /// Lets a client inside a server's process reach that server without TCP. `server` is the server's id, and
@@ -223,7 +258,7 @@ impl Client {
         (self, routes)
     }
 
-    /// Returns the client address of each server, by server id.
+    /// Returns the client address that each server had when this client was created, by server id.
     #[must_use]
     pub fn addresses(&self) -> &BTreeMap<i64, SocketAddr> {
         &self.addresses
@@ -324,9 +359,10 @@ impl Client {
 
     /// Queries all servers concurrently, and returns the status or the error of each, by server id.
     pub async fn status(&self) -> BTreeMap<i64, io::Result<Status>> {
-        let queries = self.addresses.iter().map(|(server, address)| async {
-            (*server, query_status(*address, self.secret.as_ref(), &[ClientRequest::Status]).await)
-        });
+        let queries = self
+            .addresses
+            .keys()
+            .map(|server| async { (*server, query_status(&self.directory, *server, &[ClientRequest::Status]).await) });
         futures_util::future::join_all(queries).await.into_iter().collect()
     }
 
@@ -335,8 +371,7 @@ impl Client {
     /// # Errors
     /// Returns an error if `server` is unknown, closes the connection or does not respond in time.
     pub async fn send_request(&self, server: i64, request: ClientRequest) -> io::Result<Status> {
-        let address = self.addresses.get(&server).ok_or(io::ErrorKind::NotFound)?;
-        query_status(*address, self.secret.as_ref(), &[request, ClientRequest::Status]).await
+        query_status(&self.directory, server, &[request, ClientRequest::Status]).await
     }
 }
 
@@ -360,11 +395,11 @@ fn size(command: &Command) -> usize {
     conditions.chain(command.then.iter().chain(command.otherwise.iter()).map(action)).sum()
 }
 
-/// Opens a new connection to the server at `address`, sends `requests`, and waits for the server to report its status.
+/// Opens a new connection to `server`, sends `requests`, and waits for the server to report its status.
 /// Other responses are ignored, so `requests` must include a status query.
-async fn query_status(address: SocketAddr, secret: Option<&Secret>, requests: &[ClientRequest]) -> io::Result<Status> {
+async fn query_status(directory: &Directory, server: i64, requests: &[ClientRequest]) -> io::Result<Status> {
     let exchange = async {
-        let (_, mut reader, mut writer) = wire::connect(address, secret).await?;
+        let (mut reader, mut writer) = directory.connect(server).await?;
         for request in requests {
             writer.add(request).await?;
         }
@@ -384,25 +419,25 @@ async fn query_status(address: SocketAddr, secret: Option<&Secret>, requests: &[
 /// Connects only when there is a request to send. If connecting fails, that request is dropped, and the session that
 /// made it retries later.
 async fn run_connection(
-    address: SocketAddr,
-    secret: Option<Secret>,
+    server: i64,
+    directory: Arc<Directory>,
     outgoing: OutputReceiver<Request>,
     routes: Arc<SessionRoutes>,
 ) {
     loop {
         let first = outgoing.receive().await;
-        match host::timeout(HANDSHAKE_TIMEOUT, wire::connect(address, secret.as_ref())).await {
-            Ok(Ok((_, reader, writer))) => {
+        match host::timeout(HANDSHAKE_TIMEOUT, directory.connect(server)).await {
+            Ok(Ok((reader, writer))) => {
                 let waiting_since = WaitingSince::default();
                 let ended = tokio::select! {
                     biased;
                     result = read_replies(reader, &routes, &waiting_since) => result,
                     written = write_requests(writer, first, &outgoing, &waiting_since) => written,
                 };
-                tracing::debug!(%address, ?ended, "connection to the server closed");
+                tracing::debug!(server, ?ended, "connection to the server closed");
             }
-            Ok(Err(error)) => tracing::debug!(%address, %error, "cannot connect to the server"),
-            Err(elapsed) => tracing::debug!(%address, %elapsed, "connecting to the server timed out"),
+            Ok(Err(error)) => tracing::debug!(server, %error, "cannot connect to the server"),
+            Err(elapsed) => tracing::debug!(server, %elapsed, "connecting to the server timed out"),
         }
     }
 }

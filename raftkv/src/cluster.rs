@@ -2,12 +2,11 @@
 //!
 //! The marker `impl`s below declare which resource implements each mapping macro of the model.
 
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{anyhow, Context, Result};
 use mpcal_runtime::host::{self, Listener};
 use mpcal_runtime::resource::{
     input, output, Batched, Delivery, Durable, DurableLog, Each, Family, Input, InputSender, MailboxConfig, Mailboxes,
@@ -25,8 +24,8 @@ use crate::model::{
     self, Inbox, InboxRead as Message, Post, Queued, ReplyRecord, Request, ServerParameters, Sometimes, Told, Wanted,
     Wish, NOBODY,
 };
+use crate::network::{ClientAddresses, Network, Port};
 use crate::read_lease::{Promise, Promised};
-use crate::wire::Welcome;
 
 pub use crate::handle::Handle;
 pub use crate::topology::Cluster;
@@ -110,9 +109,18 @@ impl Cluster {
     /// write-ahead log cannot be opened. The latter happens, for example, if the server is already running or its
     /// directory does not exist.
     pub async fn server(&self, id: i64) -> Result<Server> {
+        self.server_in(&self.network(), id).await
+    }
+
+    /// Starts server `id` like [`server`](Self::server), with the addresses in `network` instead of this value's.
+    ///
+    /// The server starts whether or not the other servers' names exist.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`server`](Self::server).
+    pub async fn server_in(&self, network: &Network, id: i64) -> Result<Server> {
         self.constants.check()?;
-        ensure!(self.servers.contains_key(&id), "there is no server {id}, see {}", self.source);
-        let (peers, clients) = self.servers[&id];
+        let ports = network.get(&id).with_context(|| format!("there is no server {id}, see {}", self.source))?;
         let constants = Arc::new(self.constants.clone());
         let wal = self.directory(id).join("log");
         let config = WalConfig { schema: SCHEMA, ..WalConfig::default() };
@@ -125,8 +133,9 @@ impl Cluster {
             tls: self.tls.clone(),
             ..MailboxConfig::default()
         };
-        let addresses = self.servers.iter().map(|(id, (peers, _))| (*id, *peers)).collect();
-        let inbox = Mailboxes::open(Some(self.listen(peers).await?), [id], &addresses, &config)?;
+        let peers = network.iter().map(|(id, ports)| (*id, ports.peers.advertised.clone())).collect();
+        let listener = self.listen(&ports.peers).await?;
+        let inbox = Mailboxes::builder(&config).listener(listener).local([id]).peers(&peers).open()?;
         let (leader, term) = (Shared::new(NOBODY), Durable::new(&wal, "term", 0)?);
         let (log, snapshot) =
             (DurableLog::new(&wal, "log")?, Durable::new(&wal, "snapshot", constants.no_snapshot()?)?);
@@ -163,26 +172,26 @@ impl Cluster {
         node.stop_with(&wal);
         node.spawn(model::Server::new(id, &constants, parameters)?);
         let handle = Handle { id, transfer, change, leader, term, vote, log, snapshot, machine };
-        let welcome = Welcome { server: id, servers: self.clients() };
-        let client = Client::new(self.clients(), self.secret.clone(), etcd::COMMAND_TIMEOUT);
+        let servers = ClientAddresses::new(network);
+        let client = Client::with_addresses(servers.names.clone(), self.secret.clone(), etcd::COMMAND_TIMEOUT);
         let (client, sessions) = client.with_local_server(id, requests.output());
         let service =
-            GatewayContext { requests, handle: handle.clone(), secret: self.secret.clone(), welcome, sessions };
-        let _gateway = Gateway::open(self.listen(clients).await?, service, answers);
-        let etcd = match self.etcd.get(&id) {
-            Some(address) => Some(self.listen(*address).await?),
+            GatewayContext { requests, handle: handle.clone(), secret: self.secret.clone(), servers, sessions };
+        let _gateway = Gateway::open(self.listen(&ports.clients).await?, service, answers);
+        let etcd = match &ports.etcd {
+            Some(port) => Some(self.listen(port).await?),
             None => None,
         };
         // The leader expires all etcd leases, so every server needs the expiry task, even one without an etcd listener.
-        let _etcd = (!self.etcd.is_empty()).then(|| etcd::EtcdGateway::open(etcd, self, client, handle.clone()));
+        let has_etcd = network.values().any(|ports| ports.etcd.is_some());
+        let _etcd = has_etcd.then(|| etcd::EtcdGateway::open_in(etcd, self, network, client, handle.clone()));
         let mut _heartbeats = JoinSet::new();
         _heartbeats.spawn(host::task(trigger_heartbeats(handle.clone(), beat)));
         Ok(Server { node, handle, _heartbeats, _gateway, _etcd })
     }
 
-    async fn listen(&self, address: SocketAddr) -> Result<Listener> {
-        let listening = Listener::bind(address).await;
-        listening.with_context(|| format!("cannot listen on {address}, see {}", self.source))
+    async fn listen(&self, port: &Port) -> Result<Listener> {
+        port.listen.listen().await.map_err(|error| anyhow!("{error}, see {}", self.source))
     }
 }
 

@@ -17,9 +17,9 @@ use crate::NO_SUCH_KEY;
 
 /// Connects to the cluster that the command-line options describe.
 pub(crate) async fn client(connection: &Connection) -> Result<Client> {
-    let endpoints: Vec<_> = connection.endpoints.iter().map(|text| config::address(text)).collect::<Result<_>>()?;
+    let endpoints: Vec<_> = connection.endpoints.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
     let secret = connection.secret_file.as_deref().map(config::secret).transpose()?;
-    Ok(Client::connect(&endpoints, secret, connection.timeout).await?)
+    Ok(Client::discover(&endpoints, secret, connection.timeout).await?)
 }
 
 /// Prints the value of `key`. Returns the exit code `NO_SUCH_KEY` if the key does not exist.

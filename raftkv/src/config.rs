@@ -19,8 +19,9 @@
 //! etcd = "127.0.0.1:2379"            # optional: server 1's address for etcd clients, without authentication
 //!
 //! [[server]]
-//! peers = "127.0.0.1:7702"
-//! clients = "127.0.0.1:7703"
+//! peers = "kv2.example:7700"         # a name is resolved for every connection
+//! clients = "kv2.example:7701"
+//! listen_peers = "0.0.0.0:7700"      # optional: where to listen; likewise `listen_clients` and `listen_etcd`
 //! ```
 
 use std::collections::BTreeMap;
@@ -29,10 +30,12 @@ use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 
 use anyhow::{ensure, Context, Result};
+use mpcal_runtime::host::Address;
 use mpcal_runtime::resource::{Secret, Tls};
 use serde::Deserialize;
 
 use crate::defaults::HISTORY;
+use crate::network::{Network, Port, ServerPorts, UNRESOLVED};
 use crate::topology::Cluster;
 
 pub use crate::defaults::constants;
@@ -66,16 +69,42 @@ struct TlsFiles {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
-    peers: String,
-    clients: String,
-    etcd: Option<String>,
+    peers: Address,
+    clients: Address,
+    etcd: Option<Address>,
+    listen_peers: Option<Address>,
+    listen_clients: Option<Address>,
+    listen_etcd: Option<Address>,
 }
 
-/// Loads a cluster's configuration from a TOML file. Paths in the file are relative to the file's directory.
+/// Loads a cluster's configuration from a TOML file, and resolves every advertised address once.
+///
+/// To run a server, use [`load_unresolved`], which keeps the names and the addresses to listen on.
+///
+/// # Errors
+/// Fails if a name does not resolve, or for the same reasons as [`load_unresolved`].
+pub fn load(path: &Path) -> Result<Cluster> {
+    let (mut cluster, network) = load_unresolved(path)?;
+    for (id, ports) in network {
+        let resolve = |port: &Port| {
+            address(&port.advertised.to_string()).with_context(|| format!("{}: server {id}", path.display()))
+        };
+        cluster.servers.insert(id, (resolve(&ports.peers)?, resolve(&ports.clients)?));
+        if let Some(port) = &ports.etcd {
+            cluster.etcd.insert(id, resolve(port)?);
+        }
+    }
+    Ok(cluster)
+}
+
+/// Loads a cluster's configuration from a TOML file, for [`Cluster::server_in`]. Paths in the file are relative to the
+/// file's directory.
+///
+/// No name is resolved. The [`Network`] has the names, and the [`Cluster`] has `0.0.0.0:0` in their place.
 ///
 /// # Errors
 /// Fails if the file, or a file that it names, cannot be read or is invalid.
-pub fn load(path: &Path) -> Result<Cluster> {
+pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
     let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
     let document: Document = toml::from_str(&text).with_context(|| path.display().to_string())?;
     let directory = path.parent().unwrap_or(Path::new(""));
@@ -84,13 +113,22 @@ pub fn load(path: &Path) -> Result<Cluster> {
         Tls::from_files(directory.join(authority), directory.join(certificate), directory.join(key), &name)
     });
     let tls = tls.transpose().with_context(|| format!("{}: [tls]", path.display()))?;
-    let (mut servers, mut etcd) = (BTreeMap::new(), BTreeMap::new());
-    for (id, server) in (1..).zip(&document.server) {
-        let address = |text: &str| address(text).with_context(|| format!("{}: server {id}", path.display()));
-        servers.insert(id, (address(&server.peers)?, address(&server.clients)?));
-        if let Some(text) = &server.etcd {
-            etcd.insert(id, address(text)?);
-        }
+    let (mut servers, mut etcd, mut network) = (BTreeMap::new(), BTreeMap::new(), Network::new());
+    for (id, server) in (1..).zip(document.server) {
+        ensure!(
+            server.etcd.is_some() || server.listen_etcd.is_none(),
+            "{}: server {id} has `listen_etcd` but no `etcd`: add the address that clients use",
+            path.display()
+        );
+        let socket = |address: &Address| address.socket_addr().unwrap_or(UNRESOLVED);
+        servers.insert(id, (socket(&server.peers), socket(&server.clients)));
+        etcd.extend(server.etcd.as_ref().map(|address| (id, socket(address))));
+        let ports = ServerPorts {
+            peers: Port::new(server.peers, server.listen_peers),
+            clients: Port::new(server.clients, server.listen_clients),
+            etcd: server.etcd.map(|address| Port::new(address, server.listen_etcd)),
+        };
+        network.insert(id, ports);
     }
     ensure!(
         servers.len() > 1,
@@ -102,7 +140,7 @@ pub fn load(path: &Path) -> Result<Cluster> {
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;
     let (data, source) = (directory.join(document.data), path.display().to_string());
-    Ok(Cluster { constants, data, servers, etcd, secret, tls, step_log: None, source })
+    Ok((Cluster { constants, data, servers, etcd, secret, tls, step_log: None, source }, network))
 }
 
 /// Reads a shared secret from a file, ignoring leading and trailing whitespace.

@@ -36,7 +36,7 @@ struct RunningServer {
 
 impl RunningServer {
     async fn start(cluster: &Cluster, id: i64) -> Result<Self> {
-        std::fs::create_dir_all(cluster.directory(id))?;
+        cluster.create_directory(id)?;
         let mut server = cluster.server(id).await?;
         let (mut task, handle) = (JoinSet::new(), server.handle.clone());
         task.spawn(async move {

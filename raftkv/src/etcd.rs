@@ -47,6 +47,7 @@ use self::expiry::LeaseClocks;
 use crate::client::Client;
 use crate::connections;
 use crate::handle::Handle;
+use crate::network::Network;
 use crate::state::LocalStore;
 use crate::topology::Cluster;
 
@@ -100,14 +101,25 @@ struct EtcdService {
 impl EtcdGateway {
     /// Starts the lease expiry task and, if `listener` is `Some`, accepts etcd clients on it.
     pub fn open(listener: Option<Listener>, cluster: &Cluster, client: Client, handle: Handle) -> Self {
+        Self::open_in(listener, cluster, &cluster.network(), client, handle)
+    }
+
+    /// Starts the service like [`open`](Self::open), and reports the addresses in `network` as those of the members.
+    pub(crate) fn open_in(
+        listener: Option<Listener>,
+        cluster: &Cluster,
+        network: &Network,
+        client: Client,
+        handle: Handle,
+    ) -> Self {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine().clone());
         tasks.spawn(host::task(follow));
         let service = EtcdService {
             client: Arc::new(client),
             command_permits: Arc::new(Semaphore::new(MAX_COMMANDS)),
-            cluster_id: maintenance::cluster_id(cluster),
-            members: Arc::new(maintenance::members(cluster)),
+            cluster_id: maintenance::cluster_id(network),
+            members: Arc::new(maintenance::members(network)),
             data: cluster.directory(handle.id).into(),
             handle,
             state,

@@ -21,6 +21,7 @@ use crate::client;
 use crate::connections;
 use crate::handle::Handle;
 use crate::model::{Machine, ReplyRecord, Request, Store};
+use crate::network::ClientAddresses;
 use crate::state;
 use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
 
@@ -48,8 +49,8 @@ pub(crate) struct GatewayContext {
     pub handle: Handle,
     /// The shared secret that clients must prove they know, if any.
     pub secret: Option<Secret>,
-    /// The message that each client receives at the end of the handshake.
-    pub welcome: Welcome,
+    /// The servers' addresses, which each client receives at the end of the handshake.
+    pub servers: ClientAddresses,
     /// The queues for replies to requests that came in through etcd's API. A client inside this server's process
     /// submits those requests, so their replies need no connection.
     pub sessions: Arc<client::SessionRoutes>,
@@ -126,7 +127,8 @@ impl Drop for ClientConnection {
 impl ClientConnection {
     async fn serve(mut self, stream: Stream) -> io::Result<()> {
         let service = self.service.clone();
-        let handshake = wire::accept(stream, service.secret.as_ref(), &service.welcome);
+        let welcome = Welcome { server: service.handle.id, servers: service.servers.sockets().await };
+        let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
         let (reader, writer) = host::timeout(HANDSHAKE_TIMEOUT, handshake).await??;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
@@ -165,7 +167,7 @@ impl ClientConnection {
                 }
                 // A dropped operator request is harmless: the operator repeats it until it takes effect.
                 ClientRequest::Transfer => drop(handle.transfer.try_send(true)),
-                ClientRequest::Change(wish) if self.service.welcome.servers.contains_key(&wish.server) => {
+                ClientRequest::Change(wish) if self.service.servers.names.contains_key(&wish.server) => {
                     drop(handle.change.try_send(wish));
                 }
                 ClientRequest::Change(wish) => {

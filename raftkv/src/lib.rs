@@ -15,6 +15,7 @@ mod defaults;
 pub mod etcd;
 mod gateway;
 mod handle;
+pub mod network;
 mod read_lease;
 mod state;
 pub mod text;

@@ -46,6 +46,7 @@ const TIMED_OUT: u8 = 4;
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    mpcal_runtime::logging::init();
     match runtime().map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
         Ok(code) => code,
         Err(error) => {

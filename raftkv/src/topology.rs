@@ -1,6 +1,8 @@
 //! The static description of a cluster: its servers' addresses, directories, credentials and model constants.
 
 use std::collections::BTreeMap;
+use std::fs::DirBuilder;
+use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -40,5 +42,16 @@ impl Cluster {
     #[must_use]
     pub fn directory(&self, id: i64) -> PathBuf {
         self.data.join(format!("server-{id}"))
+    }
+
+    /// Creates the data directory of server `id` and its missing parents. On Unix, only their owner can access them.
+    ///
+    /// # Errors
+    /// Fails if a directory cannot be created.
+    pub fn create_directory(&self, id: i64) -> io::Result<()> {
+        let mut builder = DirBuilder::new();
+        #[cfg(unix)]
+        std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+        builder.recursive(true).create(self.directory(id))
     }
 }

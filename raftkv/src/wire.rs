@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use futures_util::{SinkExt, StreamExt};
 use mpcal_runtime::compat::is_wire_5_allowed;
-use mpcal_runtime::host::{self, Stream};
+use mpcal_runtime::host::{self, Address, Stream};
 use mpcal_runtime::resource::{FrameKey, Secret};
 use mpcal_runtime::value::Str;
 use serde::de::DeserializeOwned;
@@ -265,7 +265,12 @@ pub async fn accept(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) 
 /// # Errors
 /// Fails if the server is unreachable, uses another protocol version or rejects the client.
 pub async fn connect(to: SocketAddr, secret: Option<&Secret>) -> io::Result<(Welcome, Reader, Writer)> {
-    let (mut reader, mut writer) = split(Stream::connect(to).await?, MAX_RESPONSE_FRAME, MAX_FRAME);
+    connect_to(&to.into(), secret).await
+}
+
+/// Connects like [`connect`], to an address that may be a name.
+pub(crate) async fn connect_to(to: &Address, secret: Option<&Secret>) -> io::Result<(Welcome, Reader, Writer)> {
+    let (mut reader, mut writer) = split(to.connect().await?, MAX_RESPONSE_FRAME, MAX_FRAME);
     let greeting: Greeting = reader.next().await?;
     if greeting.version != VERSION {
         let why = format!("the server uses protocol version {}, but this client uses {VERSION}", greeting.version);

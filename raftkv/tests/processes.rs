@@ -174,6 +174,38 @@ fn a_server_without_a_certificate_is_left_out() {
 }
 
 #[test]
+fn an_unresolved_configuration_keeps_names_and_listen_addresses() {
+    let cluster = Cluster::new(System::Raftkv);
+    let server = "[[server]]\npeers = 'kv:1'\nclients = 'kv:2'\nlisten_peers = '0.0.0.0:3'\n";
+    fs::write(cluster.path("named.toml"), format!("data = 'data'\n{server}{server}")).expect("a file can be written");
+    let (_, network) = config::load_unresolved(&cluster.path("named.toml")).expect("no name is resolved");
+    let ports = &network[&2];
+    let addresses = [&ports.peers.advertised, &ports.peers.listen, &ports.clients.listen];
+    assert_eq!(addresses.map(ToString::to_string), ["kv:1", "0.0.0.0:3", "kv:2"]);
+}
+
+#[cfg(unix)]
+#[test]
+fn a_server_keeps_its_data_private_and_reports_a_torn_log() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let mut cluster = Cluster::start();
+    cluster.json(&["put", "key", "value"]);
+    cluster.kill(0);
+    for path in ["data", "data/server-1", "data/server-1/log"] {
+        let mode = cluster.path(path).metadata().expect("the path exists").permissions().mode();
+        assert_eq!(mode & 0o077, 0, "{path}");
+    }
+    let mut bytes = fs::read(cluster.path("data/server-1/log")).expect("the file can be read");
+    bytes.extend([1; 3]);
+    fs::write(cluster.path("data/server-1/log"), bytes).expect("a file can be written");
+    cluster.environment.push(("RUST_LOG", String::new()));
+    cluster.run(0);
+    let log = fs::read_to_string(cluster.path("server-0.log")).expect("the file can be read");
+    assert!(log.contains("discarded the torn tail"), "{log}");
+}
+
+#[test]
 fn metrics_count_committed_steps() {
     let (mut cluster, address) = (Cluster::new(System::Raftkv), format!("127.0.0.1:{}", free_port()));
     let server = cluster.server(0).args(["--metrics", &address]).stderr(Stdio::null()).spawn();

@@ -17,11 +17,13 @@ use anyhow::{bail, Result};
 use mpcal_check::linearizability::Operation;
 use mpcal_check::simulation::{self, Faults, Simulation, World};
 use mpcal_check::Interpreted;
+use mpcal_runtime::host;
 use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
 use raftkv::cluster::Cluster;
 use raftkv::config;
 use raftkv::model::Constants;
+use raftkv::wire::ClientRequest;
 
 use crate::history::{HistoryEntry, KeyCommand};
 use crate::invariants::Observer;
@@ -188,6 +190,49 @@ fn the_invariants_of_the_model_hold_after_each_step() {
         simulation.invariants_of(&model).run(|world| clients(world, seed, cluster, observer))
     });
     println!("{checked}");
+}
+
+/// Server 3's name is missing at first. Later, servers 2 and 3 vanish, and server 3 returns at another address.
+#[test]
+fn a_server_rejoins_at_a_new_address_and_clients_follow() {
+    let seconds = Duration::from_secs;
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let servers = (1..=3).map(|id| format!("[[server]]\npeers = 'kv{id}:7000'\nclients = 'kv{id}:8000'\n"));
+    let path = directory.path().join("cluster.toml");
+    std::fs::write(&path, format!("data = 'data'\n{}", servers.collect::<String>())).expect("a file can be written");
+    let (cluster, network) = config::load_unresolved(&path).expect("the file is valid");
+    let loaded = Arc::new((Cluster { data: "data".into(), ..cluster }, network));
+
+    let mut simulation = Simulation::new(1);
+    simulation.faults(Faults::none()).bind_name("kv1", [[10, 0, 0, 1]]).bind_name("kv2", [[10, 0, 0, 2]]);
+    for (name, id, start) in [("1", 1, 0), ("2", 2, 0), ("old 3", 3, 3), ("new 3", 3, 10)] {
+        let loaded = loaded.clone();
+        simulation.node(name, move || {
+            let loaded = loaded.clone();
+            async move {
+                host::sleep(seconds(start)).await;
+                loaded.0.server_in(&loaded.1, id).await?.node().join().await?;
+                anyhow::Ok(())
+            }
+        });
+    }
+    let run = simulation.partition(seconds(8), ["2", "old 3"], seconds(3600)).run(|world| async move {
+        let until = |time| host::sleep(seconds(time).saturating_sub(world.elapsed()));
+        until(1).await;
+        let client = Client::discover(&["kv1:8000".parse()?], None, seconds(10)).await?;
+        client.put("key", "before").await?;
+        world.bind_name("kv3", [[10, 0, 0, 3]]);
+        until(9).await;
+        world.bind_name("kv3", [[10, 0, 0, 4]]);
+        until(10).await;
+        client.put("key", "after").await?;
+        while client.send_request(3, ClientRequest::Status).await.is_err() {
+            host::sleep(Duration::from_millis(100)).await;
+        }
+        anyhow::Ok(world.elapsed() - seconds(10))
+    });
+    let elapsed = run.outcome.expect("the cluster recovers");
+    assert!(elapsed < seconds(5), "{elapsed:?}");
 }
 
 /// Adds the first `count` servers of a cluster and the faults to a simulation, and returns the servers' observer.

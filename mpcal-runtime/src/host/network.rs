@@ -23,7 +23,7 @@ use self::channels::ChannelListener;
 pub use self::channels::Channels;
 pub(crate) use self::members::Members;
 pub(crate) use self::pending::{HandshakeStage, PendingHandshakes};
-pub(crate) use self::warnings::{log as log_warning, Warnings};
+pub(crate) use self::warnings::{log_warning, Warnings};
 use super::{with, Boxed};
 
 /// A bidirectional asynchronous byte stream.

@@ -16,6 +16,7 @@ use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::Instant;
 
 use self::blocking::Permit;
+pub(crate) use self::files::create_private_file;
 use self::files::FileSystem;
 pub(super) use self::resolver::resolve;
 use super::network::configure_tcp;

@@ -187,6 +187,10 @@ impl Host for SimulatedHost {
         Box::pin(self.world.clone().connect(self.me(), to))
     }
 
+    fn resolve(&self, name: &str, port: u16) -> Boxed<io::Result<Vec<SocketAddr>>> {
+        Box::pin(std::future::ready(self.world.resolve(name, port)))
+    }
+
     fn bind(&self, at: SocketAddr) -> Boxed<io::Result<DatagramSocket>> {
         Box::pin(std::future::ready(self.world.bind(self.me(), at)))
     }

@@ -19,6 +19,7 @@ use tokio::task::AbortHandle;
 use tokio::time::{sleep_until, timeout, Instant};
 
 use super::host::SimulatedHost;
+use super::names::Names;
 use super::trace::checksum;
 use super::world::{NodeId, World};
 
@@ -40,9 +41,10 @@ pub(super) type Incoming = (Stream, SocketAddr);
 /// A packet in flight: its arrival time and its bytes.
 type Packet = (Instant, Vec<u8>);
 
-/// The state of the simulated network: its listeners, open connections and blocked links.
+/// The state of the simulated network: its host names, listeners, open connections and blocked links.
 #[derive(Default)]
 pub(super) struct Network {
+    pub(super) names: Mutex<Names>,
     listeners: Mutex<BTreeMap<SocketAddr, ListenerEntry>>,
     /// For each directed link, as a pair of sender and receiver, the number of active faults that block it.
     blocked: Mutex<BTreeMap<(NodeId, NodeId), usize>>,

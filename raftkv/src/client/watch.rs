@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::{entry, Client, Entry, Error};
 use crate::model::{Change, Content};
 use crate::text;
-use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Writer, WATCH_POLL_TIMEOUT};
+use crate::wire::{ClientRequest, Reader, ServerResponse, Watch, Writer, WATCH_POLL_TIMEOUT};
 
 /// The time that a watcher waits, after a request to one server has failed, before it tries the next server.
 const FAILOVER_DELAY: Duration = Duration::from_millis(200);
@@ -105,10 +105,8 @@ impl Watcher<'_> {
             Some(connection) => connection,
             None => {
                 let servers = &self.client.addresses;
-                let address = servers.values().cycle().nth(self.server % servers.len().max(1));
-                let address = address.ok_or(io::ErrorKind::NotFound)?;
-                let (_, reader, writer) = wire::connect(*address, self.client.secret.as_ref()).await?;
-                (reader, writer)
+                let server = servers.keys().cycle().nth(self.server % servers.len().max(1));
+                self.client.directory.connect(*server.ok_or(io::ErrorKind::NotFound)?).await?
             }
         };
         writer.add(&ClientRequest::Watch(self.request.clone())).await?;

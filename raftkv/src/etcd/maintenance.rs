@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
-use std::net::SocketAddr;
 use std::path::Path;
 
 use mpcal_runtime::value::Str;
@@ -15,7 +14,7 @@ use super::api::{
 };
 use super::error::unsupported;
 use super::{kv, EtcdService};
-use crate::topology::Cluster;
+use crate::network::{Network, ServerPorts};
 use crate::{state, text};
 
 /// The etcd version that the server reports.
@@ -73,25 +72,25 @@ impl maintenance_server::Maintenance for EtcdService {
 }
 
 /// Returns every configured server as an etcd `Member`, by server id.
-pub(super) fn members(cluster: &Cluster) -> BTreeMap<i64, Member> {
-    let member = |(id, (peers, _)): (&i64, &(SocketAddr, SocketAddr))| {
-        let clients = cluster.etcd.get(id).map(|address| format!("http://{address}"));
+pub(super) fn members(network: &Network) -> BTreeMap<i64, Member> {
+    let member = |(id, ports): (&i64, &ServerPorts)| {
+        let clients = ports.etcd.as_ref().map(|port| format!("http://{}", port.advertised));
         let member = Member {
             id: id.unsigned_abs(),
             name: format!("server-{id}"),
-            peer_ur_ls: vec![format!("tcp://{peers}")],
+            peer_ur_ls: vec![format!("tcp://{}", ports.peers.advertised)],
             client_ur_ls: clients.into_iter().collect(),
             is_learner: false,
         };
         (*id, member)
     };
-    cluster.servers.iter().map(member).collect()
+    network.iter().map(member).collect()
 }
 
 /// Returns the cluster id: a hash of the peer addresses, so that all servers of a cluster compute the same id.
-pub(super) fn cluster_id(cluster: &Cluster) -> u64 {
+pub(super) fn cluster_id(network: &Network) -> u64 {
     let mut hasher = Fnv::default();
-    cluster.servers.values().for_each(|(peers, _)| hasher.write(peers.to_string().as_bytes()));
+    network.values().for_each(|ports| hasher.write(ports.peers.advertised.to_string().as_bytes()));
     hasher.finish()
 }
 

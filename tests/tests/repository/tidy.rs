@@ -48,6 +48,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("hkdf::", &["mpcal-runtime/src/resource/net/secret.rs"]),
         ("ed25519_dalek::", &["mpcal-runtime/src/resource/net/signed.rs"]),
         ("rustls::", &["mpcal-runtime/src/resource/net/mailbox/tls.rs"]),
+        ("tracing_subscriber::", &["mpcal-runtime/src/logging.rs"]),
         ("foca::", &["mpcal-runtime/src/resource/net/failure_detector/swim.rs"]),
         ("toml::", &["mpcal-runtime/src/exec/node/config.rs"]),
         ("prefetch_index::", &["mpcal-check/src/collections/table.rs"]),

@@ -184,12 +184,14 @@ impl Authority {
         Self(certificate, rcgen::Issuer::new(parameters, key))
     }
 
-    /// Returns the configuration of a node that trusts `root` and has a certificate for `name` from this authority.
-    fn node(&self, root: &Self, name: &str) -> MailboxConfig {
-        let key = rcgen::KeyPair::generate().unwrap();
-        let certificate = rcgen::CertificateParams::new([name.to_owned()]).unwrap().signed_by(&key, &self.1).unwrap();
-        let (root, certificate, key) = (root.0.pem(), certificate.pem(), key.serialize_pem());
-        let tls = Tls::from_pem(root.as_bytes(), certificate.as_bytes(), key.as_bytes(), "cluster").unwrap();
+    /// Returns the configuration of a node that trusts `root` and this authority, and has a certificate for `names`
+    /// from this authority. The node expects its peers to have the first of these names.
+    fn node(&self, root: &Self, names: &[&str]) -> MailboxConfig {
+        let (key, owned) = (rcgen::KeyPair::generate().unwrap(), names.iter().map(ToString::to_string));
+        let certificate =
+            rcgen::CertificateParams::new(Vec::from_iter(owned)).unwrap().signed_by(&key, &self.1).unwrap();
+        let (root, certificate, key) = (root.0.pem() + &self.0.pem(), certificate.pem(), key.serialize_pem());
+        let tls = Tls::from_pem(root.as_bytes(), certificate.as_bytes(), key.as_bytes(), names[0]).unwrap();
         MailboxConfig { tls: Some(tls), handshake_timeout: Duration::from_secs(1), ..MailboxConfig::default() }
     }
 }
@@ -198,21 +200,21 @@ impl Authority {
 #[tokio::test]
 async fn tls_requires_a_trusted_certificate_on_both_sides() {
     let (ours, theirs) = (Authority::new(), Authority::new());
-    let receiver = receiver(&ours.node(&ours, "cluster")).await;
+    let receiver = receiver(&ours.node(&ours, &["cluster", "elsewhere"])).await;
     let strangers = [
-        theirs.node(&ours, "cluster"),
-        theirs.node(&theirs, "cluster"),
-        ours.node(&ours, "elsewhere"),
+        theirs.node(&ours, &["cluster"]),
+        theirs.node(&theirs, &["cluster"]),
+        ours.node(&ours, &["elsewhere"]),
         MailboxConfig::default(),
     ];
     let strangers: Vec<_> = strangers.iter().map(|c| sender(receiver.address, 100, 103, c)).collect();
     receiver.expect_nothing().await;
-    let (_links, _node) = sender(receiver.address, 1, 500, &ours.node(&ours, "cluster"));
+    let (_links, _node) = sender(receiver.address, 1, 500, &ours.node(&ours, &["cluster"]));
     receiver.expect(1..=500).await;
     drop(strangers);
     // The sender rejects a receiver whose certificate is for another name.
-    let other = self::receiver(&ours.node(&ours, "elsewhere")).await;
-    let (_links, _node) = sender(other.address, 1, 3, &ours.node(&ours, "cluster"));
+    let other = self::receiver(&ours.node(&ours, &["elsewhere"])).await;
+    let (_links, _node) = sender(other.address, 1, 3, &ours.node(&ours, &["cluster"]));
     other.expect_nothing().await;
 }
 

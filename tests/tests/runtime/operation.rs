@@ -48,8 +48,8 @@ fn configuration_errors_have_a_location() {
     assert!(error.starts_with("etc/node.toml:5:16: `secret_epoch` requires a secret"), "{error}");
     let error = parse_error("local = [");
     assert!(error.starts_with("etc/node.toml:1:10: "), "{error}");
-    let error = parse_error("[[mailbox]]\nindex = 1\naddress = \"nobody.invalid:7000\"\n");
-    assert!(error.starts_with("etc/node.toml:3:11: no address for `nobody.invalid:7000`"), "{error}");
+    let error = parse_error("[[mailbox]]\nindex = 1\naddress = \"node1:70000\"\n");
+    assert!(error.starts_with("etc/node.toml:3:11: invalid address `node1:70000`"), "{error}");
     let error = NodeConfig::<i64>::load("missing.toml").expect_err("the file is missing").to_string();
     assert!(error.starts_with("missing.toml: "), "{error}");
 }

@@ -18,11 +18,13 @@
 //! heartbeat = "2s"
 //! ```
 
+mod names;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs;
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -32,8 +34,8 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use crate::base::identity::Identity;
-use crate::host::Listener;
-use crate::resource::{Delivery, MailboxConfig, Mailboxes, Message, Secret};
+use crate::host::{Address, Listener};
+use crate::resource::{Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers, Secret};
 use crate::value::Data;
 use crate::wal::{Wal, WalConfig};
 
@@ -61,7 +63,10 @@ use crate::wal::{Wal, WalConfig};
 /// ```
 #[derive(Clone, Debug)]
 pub struct NodeConfig<K> {
-    /// The network address of each mailbox. Host names are resolved once, when the configuration is read.
+    /// The network address of each mailbox. For the local mailboxes, it is the `listen` address if the file has one.
+    ///
+    /// A host name appears as the address that it had when the file was read, or as a placeholder in `100::/64` if it
+    /// had none. [`peers`](Self::peers) and the methods that open mailboxes use the name instead.
     pub addresses: BTreeMap<K, SocketAddr>,
     /// The mailboxes whose messages this node receives, given as keys of `addresses`. All of these keys map to the same
     /// network address, on which the node listens.
@@ -102,6 +107,7 @@ struct Document<K> {
     mailbox: Vec<Mailbox<K>>,
     #[serde(default)]
     local: Vec<Spanned<K>>,
+    listen: Option<Spanned<Address>>,
     log: Option<PathBuf>,
     compact_at: Option<u64>,
     #[serde(default)]
@@ -112,7 +118,7 @@ struct Document<K> {
 #[serde(deny_unknown_fields, bound = "K: DeserializeOwned")]
 struct Mailbox<K> {
     index: Spanned<K>,
-    address: Spanned<String>,
+    address: Address,
 }
 
 #[derive(Default, Deserialize)]
@@ -187,11 +193,13 @@ impl<K: Data> NodeConfig<K> {
     pub fn parse(text: &str, path: impl AsRef<Path>) -> Result<Self, ConfigError> {
         let source = ConfigSource { file: path.as_ref(), text };
         let document: Document<K> = toml::from_str(text).map_err(|e| source.error(e.span(), e.message()))?;
+        let listen = document.listen.as_ref();
+        let written = document.mailbox.iter().map(|mailbox| &mailbox.address).chain(listen.map(Spanned::get_ref));
+        let sockets = names::resolve_now(written.collect());
         let mut addresses = BTreeMap::new();
-        for Mailbox { index, address } in document.mailbox {
+        for Mailbox { index, address } in &document.mailbox {
             let (span, id) = (index.span(), index.get_ref().to_value());
-            let address = look_up(address.get_ref()).map_err(|what| source.error(Some(address.span()), what))?;
-            if addresses.insert(index.into_inner(), address).is_some() {
+            if addresses.insert(index.get_ref().clone(), sockets[address]).is_some() {
                 return Err(source.error(Some(span), format!("mailbox {id} is defined twice")));
             }
         }
@@ -208,9 +216,38 @@ impl<K: Data> NodeConfig<K> {
             }
             local.insert(index.into_inner());
         }
+        if let Some(listen) = listen {
+            let socket = sockets[listen.get_ref()];
+            if names::is_placeholder(socket) {
+                let message =
+                    format!("cannot resolve `{}`: listen on an IP address, such as 0.0.0.0", listen.get_ref());
+                return Err(source.error(Some(listen.span()), message));
+            }
+            addresses.extend(local.iter().map(|index| (index.clone(), socket)));
+        }
+        for Mailbox { index, address } in &document.mailbox {
+            names::remember(index.get_ref(), addresses[index.get_ref()], address);
+        }
         let mailboxes = document.mailboxes.apply(&source)?;
         let compact_at = document.compact_at.unwrap_or(WalConfig::default().compact_at);
         Ok(Self { addresses, local, log: document.log.map(|log| source.path(&log)), compact_at, mailboxes })
+    }
+
+    /// Returns a new address book with the mailboxes' addresses as the file gives them, including their host names.
+    #[must_use]
+    pub fn peers(&self) -> Peers<K> {
+        self.addresses.iter().map(|(index, socket)| (index.clone(), names::recall(index, *socket))).collect()
+    }
+
+    /// Starts to listen, and returns a builder with the configured settings, local mailboxes and peers.
+    ///
+    /// To add and remove peers later, keep the result of [`peers`](Self::peers) and pass it to the builder.
+    ///
+    /// # Errors
+    /// Fails if the node cannot listen on its address.
+    pub async fn builder<M: Message>(&self, model: Identity) -> io::Result<MailboxesBuilder<K, M>> {
+        let builder = Mailboxes::builder(&MailboxConfig { model, ..self.mailboxes.clone() });
+        Ok(builder.optional_listener(self.listen().await?).local(self.local.iter().cloned()).peers(&self.peers()))
     }
 
     /// Opens the configured mailboxes without a log.
@@ -224,8 +261,7 @@ impl<K: Data> NodeConfig<K> {
     /// # Panics
     /// Panics if called outside a tokio runtime.
     pub async fn open<M: Message>(&self, model: Identity) -> io::Result<Mailboxes<K, M>> {
-        let config = MailboxConfig { model, ..self.mailboxes.clone() };
-        Mailboxes::open(self.listen().await?, self.local.iter().cloned(), &self.addresses, &config)
+        self.builder(model).await?.open()
     }
 
     /// Opens the mailboxes that this configuration describes, with durable delivery. Their state is stored in the
@@ -242,18 +278,22 @@ impl<K: Data> NodeConfig<K> {
             let message = "the mailboxes are not durable: add `delivery = \"durable\"` to `[mailboxes]`";
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
-        let config = MailboxConfig { model, ..self.mailboxes.clone() };
-        let local = self.local.iter().cloned();
-        Mailboxes::durable(self.listen().await?, local, &self.addresses, &config, wal, "mailboxes")
+        self.builder(model).await?.durable(wal, "mailboxes").open()
     }
 
     /// Opens the socket on which this node receives messages for its own mailboxes, which all share one address.
     /// Returns `None` if the node has no mailbox of its own.
     async fn listen(&self) -> io::Result<Option<Listener>> {
-        let address = self.local.iter().find_map(|index| self.addresses.get(index));
-        let Some(address) = address else { return Ok(None) };
-        let with_address = |e: io::Error| io::Error::new(e.kind(), format!("cannot listen on {address}: {e}"));
-        Listener::bind(*address).await.map(Some).map_err(with_address)
+        let entry = self.local.iter().find_map(|index| self.addresses.get_key_value(index));
+        let Some((index, socket)) = entry else { return Ok(None) };
+        let address = if names::is_placeholder(*socket) { names::recall(index, *socket) } else { (*socket).into() };
+        let with_help = |error: io::Error| match error.kind() {
+            io::ErrorKind::NotFound | io::ErrorKind::AddrNotAvailable => {
+                io::Error::new(error.kind(), format!("{error}; set `listen` to an address of this machine"))
+            }
+            _ => error,
+        };
+        address.listen().await.map(Some).map_err(with_help)
     }
 
     /// Opens the configured write-ahead log. If your program can also run without a log, check that [`log`](Self::log)
@@ -267,13 +307,6 @@ impl<K: Data> NodeConfig<K> {
         let config = WalConfig { compact_at: self.compact_at, ..config.clone() };
         Wal::open(self.log.as_ref().ok_or_else(missing)?, &config)
     }
-}
-
-/// Resolves `host:port` to a socket address. The host is a name or an IP address.
-fn look_up(text: &str) -> Result<SocketAddr, String> {
-    let help = "write `host:port`, where the host is a name or an IP address";
-    let mut found = text.to_socket_addrs().map_err(|e| format!("no address for `{text}`: {e}; {help}"))?;
-    found.next().ok_or_else(|| format!("`{text}` has no address"))
 }
 
 impl Settings {

@@ -37,16 +37,22 @@ impl Warnings {
     /// Logs that a connection with `peer` has failed, unless a rate limit applies.
     pub(crate) fn warn(&self, subject: &str, peer: &dyn Display, is_member: bool, error: &io::Error) {
         if self.admit(Warning { peer: peer.to_string(), is_member, reason: error.to_string(), at: now() }) {
-            log(&format!("{subject} with {peer} failed: {error}"));
+            log_warning(&format!("{subject} with {peer} failed: {error}"));
         }
     }
 
     /// Logs that `listener` cannot accept a connection, at most once per period.
     pub(crate) fn cannot_accept(&self, listener: &Listener, error: &io::Error) {
         let address = listener.local_addr().map_or_else(|_| "a port".to_owned(), |address| address.to_string());
-        let reason = format!("cannot accept a connection on {address} and will retry: {error}");
-        if self.admit(Warning { peer: String::new(), is_member: true, reason: reason.clone(), at: now() }) {
-            log(&format!("{reason}: check the open file limit"));
+        self.local(&format!(
+            "cannot accept a connection on {address} and will retry: {error}: check the open file limit"
+        ));
+    }
+
+    /// Logs a warning about this node itself, at most once per period.
+    pub(crate) fn local(&self, message: &str) {
+        if self.admit(Warning { peer: String::new(), is_member: true, reason: message.to_owned(), at: now() }) {
+            log_warning(message);
         }
     }
 
@@ -68,7 +74,7 @@ impl Warnings {
 }
 
 /// Logs a warning that the operator has to act on. It goes to standard error if no `tracing` subscriber is installed.
-pub(crate) fn log(message: &str) {
+pub(crate) fn log_warning(message: &str) {
     if tracing::dispatcher::has_been_set() {
         tracing::warn!("{message}");
     } else {

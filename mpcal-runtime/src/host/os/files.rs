@@ -1,7 +1,9 @@
 //! The implementation of [`Disk`] on the operating system's file system.
+//!
+//! On Unix, new files and directories are accessible only to their owner. Existing ones keep their permissions.
 
 use std::ffi::OsString;
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -27,7 +29,7 @@ impl DiskFile for File {
 
 impl Disk for FileSystem {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
-        let mut options = File::options();
+        let mut options = private_options();
         match access {
             Access::Read => options.read(true),
             Access::Write => options.write(true),
@@ -53,7 +55,10 @@ impl Disk for FileSystem {
     }
 
     fn create_directory(&self, path: &Path) -> io::Result<()> {
-        fs::create_dir_all(path)
+        let mut builder = DirBuilder::new();
+        #[cfg(unix)]
+        std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+        builder.recursive(true).create(path)
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
@@ -80,7 +85,7 @@ impl Disk for FileSystem {
 
     /// Locks the file and writes this process's id into it, so that an error can name the holder of the lock.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send>> {
-        let mut file = File::options().create(true).truncate(false).read(true).write(true).open(path)?;
+        let mut file = private_options().create(true).truncate(false).read(true).write(true).open(path)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(in_use(path)),
@@ -90,6 +95,20 @@ impl Disk for FileSystem {
         file.write_all(std::process::id().to_string().as_bytes())?;
         Ok(Box::new(file))
     }
+}
+
+/// Returns options under which a new file is accessible only to its owner.
+fn private_options() -> OpenOptions {
+    #[cfg_attr(not(unix), allow(unused_mut, reason = "only Unix has a mode to set"))]
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options
+}
+
+/// Opens a file of the operating system like [`File::create`]. A new file is accessible only to its owner.
+pub(crate) fn create_private_file(path: impl AsRef<Path>) -> io::Result<File> {
+    private_options().write(true).create(true).truncate(true).open(path)
 }
 
 /// Opens a directory so that it can be synced.

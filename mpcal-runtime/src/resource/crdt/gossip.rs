@@ -75,7 +75,7 @@ pub(super) async fn run<K: Data, C: Crdt>(
     let Ok(incarnation) = crate::host::unique() else { return };
     let barrier = FlushBarrier::default();
     let mut gossip = Gossip { cell, links, me, incarnation, peers: BTreeMap::new(), retry, barrier };
-    let mut book = peers.to_map();
+    let (mut book, mut book_version) = (peers.to_map(), 0);
     gossip.follow(&BTreeMap::new(), &book);
     loop {
         if !gossip.send_updates() {
@@ -97,7 +97,7 @@ pub(super) async fn run<K: Data, C: Crdt>(
         };
         tokio::select! {
             biased;
-            changed = peers.changed(&book) => {
+            changed = peers.changed(&mut book_version) => {
                 gossip.follow(&book, &changed);
                 book = changed;
             }

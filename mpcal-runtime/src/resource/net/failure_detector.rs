@@ -224,7 +224,7 @@ impl<K: Data> FailureDetector<K> {
 /// Runs one task for each monitor in the address book, and replaces the task when the monitor's address changes.
 async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetectorConfig) {
     let mut watchers: BTreeMap<K, (Address, JoinSet<()>)> = BTreeMap::new();
-    let mut book = suspected.peers.to_map();
+    let (mut book, mut version) = (suspected.peers.to_map(), 0);
     loop {
         for (index, (address, mut task)) in std::mem::take(&mut watchers) {
             if book.get(&index) == Some(&address) {
@@ -242,7 +242,7 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
                 (address.clone(), task)
             });
         }
-        book = suspected.peers.changed(&book).await;
+        book = suspected.peers.changed(&mut version).await;
     }
 }
 

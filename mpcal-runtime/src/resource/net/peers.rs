@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -36,6 +37,8 @@ pub struct Peers<K>(Arc<Book<K>>);
 
 struct Book<K> {
     addresses: Mutex<BTreeMap<K, Address>>,
+    /// The number of calls of `insert` and `remove`.
+    version: AtomicU64,
     changed: Waiters,
 }
 
@@ -49,14 +52,14 @@ impl<K: Ord + Clone> Peers<K> {
     /// Adds a peer or changes its address. Returns the previous address.
     pub fn insert(&self, peer: K, address: Address) -> Option<Address> {
         let previous = self.0.addresses.lock().insert(peer, address);
-        self.0.changed.wake();
+        self.announce();
         previous
     }
 
     /// Removes a peer. Returns its address, or `None` if it was not listed.
     pub fn remove(&self, peer: &K) -> Option<Address> {
         let previous = self.0.addresses.lock().remove(peer);
-        self.0.changed.wake();
+        self.announce();
         previous
     }
 
@@ -72,10 +75,17 @@ impl<K: Ord + Clone> Peers<K> {
         self.0.addresses.lock().clone()
     }
 
-    /// Waits until the entries differ from `known`, and returns them. This method is cancel safe.
-    pub(in crate::resource) async fn changed(&self, known: &BTreeMap<K, Address>) -> BTreeMap<K, Address> {
-        let differing = || Some(self.0.addresses.lock()).filter(|now| **now != *known).map(|now| now.clone());
-        self.0.changed.until(differing).await
+    fn announce(&self) {
+        self.0.version.fetch_add(1, Ordering::SeqCst);
+        self.0.changed.wake();
+    }
+
+    /// Waits until the book has been changed since the version `seen`, which starts at 0. Updates `seen`, and returns
+    /// the entries. This method is cancel safe.
+    pub(in crate::resource) async fn changed(&self, seen: &mut u64) -> BTreeMap<K, Address> {
+        let newer = || Some(self.0.version.load(Ordering::SeqCst)).filter(|version| version != seen);
+        *seen = self.0.changed.until(newer).await;
+        self.to_map()
     }
 
     /// Waits until `peer` is not listed. This method is cancel safe.
@@ -104,7 +114,11 @@ impl<K: fmt::Debug> fmt::Debug for Peers<K> {
 
 impl<K: Ord> FromIterator<(K, Address)> for Peers<K> {
     fn from_iter<I: IntoIterator<Item = (K, Address)>>(entries: I) -> Self {
-        Self(Arc::new(Book { addresses: Mutex::new(entries.into_iter().collect()), changed: Waiters::default() }))
+        Self(Arc::new(Book {
+            addresses: Mutex::new(entries.into_iter().collect()),
+            version: AtomicU64::new(0),
+            changed: Waiters::default(),
+        }))
     }
 }
 

@@ -4,5 +4,6 @@ mod constants;
 mod diff;
 mod frames;
 mod language;
+mod network;
 mod upgrades;
 mod warnings;

@@ -151,7 +151,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             listener.reserve_for(&endpoint.members);
             tasks.lock().spawn(host::task(endpoint.clone().listen(listener)));
         }
-        let follow = routes.clone().follow(book, endpoint, Arc::downgrade(&tasks));
+        let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
         tasks.lock().spawn(host::task(follow));
         Ok(Mailboxes { inner: Arc::new(MailboxesInner { inboxes, routes, address, delivery, _tasks: tasks }) })
     }

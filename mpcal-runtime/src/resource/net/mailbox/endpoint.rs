@@ -175,7 +175,8 @@ impl<M: Message> Endpoint<M> {
         use io::ErrorKind::{ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof};
         let kinds = [ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof];
         if kinds.contains(&error.kind()) && error.get_ref().is_some() {
-            self.warnings.warn("mailbox connection", peer, is_member, error);
+            let explained = transport::explain(error, &self.config);
+            self.warnings.warn("mailbox connection", peer, is_member, explained.as_ref().unwrap_or(error));
         }
     }
 

@@ -202,16 +202,12 @@ impl<K: Data, M: Message> Routes<K, M> {
         self.version.update(|version| Some(version + 1));
     }
 
-    /// Applies every change of the address book, starting from `book`, and keeps the members' IP addresses fresh.
-    pub(super) async fn follow(
-        self: Arc<Self>,
-        mut book: BTreeMap<K, Address>,
-        endpoint: Arc<Endpoint<M>>,
-        tasks: Weak<Tasks>,
-    ) {
+    /// Applies every change of the address book, and keeps the members' IP addresses fresh.
+    pub(super) async fn follow(self: Arc<Self>, endpoint: Arc<Endpoint<M>>, tasks: Weak<Tasks>) {
         let changes = async {
+            let mut version = 0;
             loop {
-                book = self.peers.changed(&book).await;
+                let book = self.peers.changed(&mut version).await;
                 if let Err(error) = self.open_outboxes(&book, &endpoint.config) {
                     tracing::error!("cannot open the outbox for a new peer: {error}");
                 }

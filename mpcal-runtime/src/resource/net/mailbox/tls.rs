@@ -1,36 +1,64 @@
 //! Mutual TLS between nodes. Each node presents a certificate signed by the cluster's certificate authority.
+//!
+//! A node checks its own certificate as a peer would, when it loads the certificate. Files are read again before a
+//! handshake, so a renewed certificate needs no restart and an idle node does no polling.
 
+use std::fmt::Display;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use rustls::client::verify_server_name;
+use parking_lot::Mutex;
+use rustls::client::danger::ServerCertVerifier;
+use rustls::client::{verify_server_name, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
+use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-use crate::host::Stream;
+use crate::host::{self, Stream, Warnings};
 
-/// A node's mutual TLS configuration: its own certificate and key, and the authority that it trusts. Cheap to clone.
+/// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A node's mutual TLS configuration: its own certificate and key, and the authority that it trusts.
+///
+/// Clones share the configuration, and see it [reloaded](Self::reload).
 #[derive(Clone)]
-pub struct Tls {
+pub struct Tls(Arc<TlsInner>);
+
+struct TlsInner {
+    name: ServerName<'static>,
+    /// The files, or `None` if the configuration was parsed from memory.
+    paths: Option<Parts<PathBuf>>,
+    current: Mutex<Arc<Credentials>>,
+    /// The time at which a handshake last read the files.
+    read_at: Mutex<Option<Instant>>,
+    warnings: Warnings,
+}
+
+/// One value for each of the three parts of a TLS configuration.
+#[derive(Clone, PartialEq, Eq)]
+struct Parts<T> {
+    authority: T,
+    certificate: T,
+    key: T,
+}
+
+/// A configuration that has passed all checks, with the PEM text that it was made from.
+struct Credentials {
+    pem: Parts<Vec<u8>>,
     connector: TlsConnector,
     acceptor: TlsAcceptor,
-    name: ServerName<'static>,
 }
 
 impl std::fmt::Debug for Tls {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Tls").field("name", &self.name).finish_non_exhaustive()
+        f.debug_struct("Tls").field("name", &self.0.name).finish_non_exhaustive()
     }
-}
-
-/// Returns a closure for `map_err` that produces the error "invalid TLS `subject`: ...". `subject` names the faulty
-/// part of the TLS configuration.
-fn invalid<E: std::fmt::Display>(subject: &'static str) -> impl Fn(E) -> io::Error {
-    move |error| io::Error::new(io::ErrorKind::InvalidInput, format!("invalid TLS {subject}: {error}"))
 }
 
 impl Tls {
@@ -38,66 +66,226 @@ impl Tls {
     ///
     /// Every node's certificate must be valid for `name`, a DNS name that identifies the cluster.
     ///
+    /// The files are read again before a handshake, at most once per second. If they have become invalid, the node
+    /// logs a warning and keeps the previous configuration. Established connections are not affected.
+    ///
     /// # Errors
-    /// Fails if a file cannot be read, or for the same reasons as [`from_pem`](Self::from_pem).
+    /// Fails if a file cannot be read, or for the same reasons as [`from_pem`](Self::from_pem). The error names the
+    /// file.
     pub fn from_files(
         authority: impl AsRef<Path>,
         certificate: impl AsRef<Path>,
         key: impl AsRef<Path>,
         name: &str,
     ) -> io::Result<Self> {
-        let read = |path: &Path| {
-            std::fs::read(path).map_err(|e| io::Error::new(e.kind(), format!("cannot read {}: {e}", path.display())))
-        };
-        Self::from_pem(&read(authority.as_ref())?, &read(certificate.as_ref())?, &read(key.as_ref())?, name)
+        let [authority, certificate, key] =
+            [authority.as_ref(), certificate.as_ref(), key.as_ref()].map(Path::to_owned);
+        let paths = Parts { authority, certificate, key };
+        Self::new(paths.read()?, Some(paths), name)
     }
 
     /// Parses the configuration from the contents of the PEM files that [`from_files`](Self::from_files) takes.
     ///
     /// # Errors
-    /// Fails if a certificate, the key or the name is malformed, or if the key does not match the certificate.
+    /// Fails if a certificate, the key or the name is malformed, or if the key does not match the certificate. Also
+    /// fails if the certificate has expired, is not valid yet, is not valid for `name` or is not signed by the
+    /// authority.
     pub fn from_pem(authority: &[u8], certificate: &[u8], key: &[u8], name: &str) -> io::Result<Self> {
-        let chain = |pem: &[u8]| -> io::Result<Vec<CertificateDer<'static>>> {
-            CertificateDer::pem_slice_iter(pem).collect::<Result<_, _>>().map_err(invalid("certificate PEM"))
-        };
-        let mut roots = RootCertStore::empty();
-        for root in chain(authority)? {
-            roots.add(root).map_err(invalid("authority certificate"))?;
+        Self::new(Parts { authority: authority.into(), certificate: certificate.into(), key: key.into() }, None, name)
+    }
+
+    fn new(pem: Parts<Vec<u8>>, paths: Option<Parts<PathBuf>>, name: &str) -> io::Result<Self> {
+        let name = ServerName::try_from(name.to_owned()).map_err(|error| invalid(&format!("name `{name}`"), error))?;
+        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), &name)?));
+        Ok(Self(Arc::new(TlsInner { name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() })))
+    }
+
+    /// Reads the files again now, and uses them for all later handshakes. Returns `true` if they have changed.
+    ///
+    /// A configuration from [`from_pem`](Self::from_pem) never changes.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`from_files`](Self::from_files). The previous configuration then stays in use.
+    pub fn reload(&self) -> io::Result<bool> {
+        let Some(paths) = &self.0.paths else { return Ok(false) };
+        let mut current = self.0.current.lock();
+        let pem = paths.read()?;
+        if pem == current.pem {
+            return Ok(false);
         }
-        let roots = Arc::new(roots);
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let key = || PrivateKeyDer::from_pem_slice(key).map_err(invalid("private key PEM"));
-        let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone());
-        let server = ServerConfig::builder_with_provider(provider.clone())
-            .with_safe_default_protocol_versions()
-            .map_err(invalid("protocol versions"))?
-            .with_client_cert_verifier(verifier.build().map_err(invalid("authority certificate"))?)
-            .with_single_cert(chain(certificate)?, key()?)
-            .map_err(invalid("certificate or private key"))?;
-        let client = ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(invalid("protocol versions"))?
-            .with_root_certificates(roots)
-            .with_client_auth_cert(chain(certificate)?, key()?)
-            .map_err(invalid("certificate or private key"))?;
-        Ok(Self {
-            connector: TlsConnector::from(Arc::new(client)),
-            acceptor: TlsAcceptor::from(Arc::new(server)),
-            name: ServerName::try_from(name.to_owned()).map_err(invalid("cluster name"))?,
-        })
+        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), &self.0.name)?);
+        tracing::info!("reloaded the TLS certificate {}", paths.certificate.display());
+        Ok(true)
+    }
+
+    /// Returns the credentials for a new handshake, after reloading them if that is due.
+    fn credentials(&self) -> Arc<Credentials> {
+        let (now, mut read_at) = (host::now(), self.0.read_at.lock());
+        if read_at.is_none_or(|at| now.saturating_duration_since(at) >= RELOAD_INTERVAL) {
+            *read_at = Some(now);
+            if let Err(error) = self.reload() {
+                self.0.warnings.local(&format!("keeping the previous TLS configuration: {error}"));
+            }
+        }
+        self.0.current.lock().clone()
     }
 
     pub(super) async fn connect(&self, stream: Stream) -> io::Result<TlsStream<Stream>> {
-        Ok(self.connector.connect(self.name.clone(), stream).await?.into())
+        Ok(self
+            .credentials()
+            .connector
+            .connect(self.0.name.clone(), stream)
+            .await
+            .map_err(|error| self.on_close(error))?
+            .into())
     }
 
     pub(super) async fn accept(&self, stream: Stream) -> io::Result<TlsStream<Stream>> {
-        let stream = self.acceptor.accept(stream).await?;
+        let stream = self.credentials().acceptor.accept(stream).await.map_err(|error| self.on_close(error))?;
         // The authority may also sign certificates for other services, so check the cluster's name too.
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let certificate = certificate.ok_or_else(|| invalid("handshake")("the peer sent no certificate"))?;
-        let certificate = ParsedCertificate::try_from(certificate).map_err(invalid("peer certificate"))?;
-        verify_server_name(&certificate, &self.name).map_err(invalid("peer certificate"))?;
+        let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented);
+        let checked = certificate.and_then(|certificate| check_name(certificate, &self.0.name));
+        checked.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         Ok(stream.into())
     }
+
+    /// Names this node's certificate if `error` is the end of the stream, because the peer's alert may have been lost.
+    fn on_close(&self, error: io::Error) -> io::Error {
+        if error.kind() != io::ErrorKind::UnexpectedEof {
+            return error;
+        }
+        let certificate = labels(self.0.paths.as_ref()).certificate;
+        let message = format!("the peer ended the TLS handshake: check that it uses TLS and accepts the {certificate}");
+        io::Error::new(error.kind(), message)
+    }
+
+    /// Rewrites a connection's TLS error so that it names this node's files. Returns `None` for any other error.
+    pub(super) fn explain(&self, error: &io::Error) -> Option<io::Error> {
+        let Parts { authority, certificate, .. } = labels(self.0.paths.as_ref());
+        let message = match error.get_ref()?.downcast_ref()? {
+            rustls::Error::InvalidCertificate(fault) => {
+                let fault = describe(fault, &authority, &self.0.name);
+                format!("the peer's TLS certificate is invalid: {fault} (this node uses the {certificate})")
+            }
+            rustls::Error::AlertReceived(alert) => format!(
+                "the peer ended the TLS handshake with {alert:?}: check this node's {certificate}, and that the peer \
+                 trusts its authority"
+            ),
+            other => format!("TLS failed: {other}: check that the peer uses TLS (this node uses the {certificate})"),
+        };
+        Some(io::Error::new(error.kind(), message))
+    }
+}
+
+impl Parts<PathBuf> {
+    fn read(&self) -> io::Result<Parts<Vec<u8>>> {
+        let read = |path: &Path| {
+            std::fs::read(path).map_err(|e| io::Error::new(e.kind(), format!("cannot read {}: {e}", path.display())))
+        };
+        Ok(Parts { authority: read(&self.authority)?, certificate: read(&self.certificate)?, key: read(&self.key)? })
+    }
+}
+
+/// Returns the words by which errors refer to each part, such as "private key etc/node.key".
+fn labels(paths: Option<&Parts<PathBuf>>) -> Parts<String> {
+    let label = |part: &str, path: Option<&PathBuf>| match path {
+        Some(path) => format!("{part} {}", path.display()),
+        None => part.to_owned(),
+    };
+    Parts {
+        authority: label("authority", paths.map(|paths| &paths.authority)),
+        certificate: label("certificate", paths.map(|paths| &paths.certificate)),
+        key: label("private key", paths.map(|paths| &paths.key)),
+    }
+}
+
+impl Credentials {
+    fn new(pem: Parts<Vec<u8>>, labels: &Parts<String>, name: &ServerName<'static>) -> io::Result<Self> {
+        let mut roots = RootCertStore::empty();
+        for root in certificates(&pem.authority, &labels.authority)? {
+            roots.add(root).map_err(|error| invalid(&labels.authority, error))?;
+        }
+        let (roots, provider) = (Arc::new(roots), Arc::new(rustls::crypto::ring::default_provider()));
+        let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
+        let clients = clients.map_err(|error| invalid(&labels.authority, error))?;
+        let servers = WebPkiServerVerifier::builder_with_provider(roots, provider.clone()).build();
+        let servers = servers.map_err(|error| invalid(&labels.authority, error))?;
+        let chain = certificates(&pem.certificate, &labels.certificate)?;
+        let key = PrivateKeyDer::from_pem_slice(&pem.key)
+            .map_err(|error| invalid(&labels.key, format!("{error}: expected an unencrypted key in PEM format")))?;
+
+        let (own, intermediates) = chain.split_first().expect("a chain has a certificate");
+        let now = UnixTime::now();
+        // A node that only connects or only accepts may have a certificate for that role alone.
+        let verified = servers.verify_server_cert(own, intermediates, name, &[], now).map(drop).or_else(|as_server| {
+            clients.verify_client_cert(own, intermediates, now).map_err(|_| as_server)?;
+            check_name(own, name)
+        });
+        verified.map_err(|error| match error {
+            rustls::Error::InvalidCertificate(fault) => {
+                invalid(&labels.certificate, describe(&fault, &labels.authority, name))
+            }
+            other => invalid(&labels.certificate, other),
+        })?;
+
+        let bad_key = |error| match error {
+            rustls::Error::InconsistentKeys(_) => {
+                invalid(&labels.key, format!("it does not belong to the {}: use a matching pair", labels.certificate))
+            }
+            other => invalid(&labels.key, other),
+        };
+        let server = ServerConfig::builder_with_provider(provider.clone())
+            .with_safe_default_protocol_versions()
+            .map_err(|error| invalid("protocol versions", error))?
+            .with_client_cert_verifier(clients)
+            .with_single_cert(chain.clone(), key.clone_key())
+            .map_err(bad_key)?;
+        let client = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .map_err(|error| invalid("protocol versions", error))?
+            .with_webpki_verifier(servers)
+            .with_client_auth_cert(chain, key)
+            .map_err(bad_key)?;
+        Ok(Self { pem, connector: Arc::new(client).into(), acceptor: Arc::new(server).into() })
+    }
+}
+
+/// Parses one or more certificates.
+fn certificates(pem: &[u8], label: &str) -> io::Result<Vec<CertificateDer<'static>>> {
+    let parsed: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
+    let parsed = parsed.map_err(|error| invalid(label, error))?;
+    if parsed.is_empty() {
+        return Err(invalid(label, "it contains no certificate in PEM format"));
+    }
+    Ok(parsed)
+}
+
+fn check_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> Result<(), rustls::Error> {
+    verify_server_name(&ParsedCertificate::try_from(certificate)?, name)
+}
+
+/// Says what is wrong with a certificate, and what to do about it.
+///
+/// The text omits the current time, which would make every repetition of a warning look like a new one.
+fn describe(fault: &CertificateError, authority: &str, name: &ServerName<'_>) -> String {
+    use CertificateError as Fault;
+    match fault {
+        Fault::Expired | Fault::ExpiredContext { .. } => "it has expired: renew it, or correct the clock".to_owned(),
+        Fault::NotValidYet | Fault::NotValidYetContext { .. } => {
+            "it is not valid yet: wait, or correct the clock".to_owned()
+        }
+        Fault::NotValidForName | Fault::NotValidForNameContext { .. } => {
+            format!("it is not valid for the name `{}`: issue it with that subject alternative name", name.to_str())
+        }
+        Fault::UnknownIssuer | Fault::BadSignature => {
+            format!("it is not signed by the {authority}: use one that is, followed by any intermediate certificates")
+        }
+        other => other.to_string(),
+    }
+}
+
+/// Returns the error "invalid TLS `subject`: `reason`".
+fn invalid(subject: &str, reason: impl Display) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidInput, format!("invalid TLS {subject}: {reason}"))
 }

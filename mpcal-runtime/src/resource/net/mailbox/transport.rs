@@ -28,6 +28,16 @@ pub(super) async fn secure(
     Ok(stream.into_split())
 }
 
+/// Returns a better description of `error` if it comes from TLS.
+pub(super) fn explain(error: &io::Error, config: &MailboxConfig) -> Option<io::Error> {
+    #[cfg(feature = "tls")]
+    if let Some(tls) = &config.tls {
+        return tls.explain(error);
+    }
+    let _ = (error, config);
+    None
+}
+
 #[cfg(feature = "tls")]
 fn halves(stream: impl AsyncRead + AsyncWrite + Send + 'static) -> (Reader, Writer) {
     let (reader, writer) = tokio::io::split(stream);
