@@ -10,6 +10,8 @@
 //! takes effect at some instant between its invocation and its return, and the model specifies what one step may do.
 //! This is a linearizability check, and it does require accurate times.
 //!
+//! A set that `@rust` binds to a Rust type is extended by the values that occur in the recording.
+//!
 //! A crashed process may have committed steps that had not yet reached its write-ahead log on disk. No other process
 //! can have observed those steps, so validation may treat the last steps before a crash as undone.
 //!
@@ -188,6 +190,8 @@ pub fn validate(
     if let Some(unknown) = open.iter().find(|name| !model.globals().any(|global| global == **name)) {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
+    let extended = model.with_opaque_values(|| recording.opaque_values())?;
+    let model = extended.as_ref().unwrap_or(model);
     let open: Vec<bool> = model.globals().map(|global| open.iter().any(|name| name == global)).collect();
     let mut best: Option<Verdict> = None;
     for heuristics in HEURISTICS {

@@ -66,7 +66,7 @@ pub struct Options {
     /// each of them from its own variables.
     pub invariants: Vec<String>,
     /// `true` to include the TLC configuration's operator overrides (`C <- Op`) in the generated code. The generated
-    /// constructor `Constants::checked` then needs no arguments.
+    /// code then needs nothing from the program: `Constants::checked` has no arguments, and opaque types are `Bytes`.
     pub closed: bool,
     /// `true` to accept a wrapper module as the input file, instead of the model itself. A wrapper extends or
     /// instantiates the model's module, as TLC's usual `MC.tla` does.

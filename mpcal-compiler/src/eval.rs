@@ -22,6 +22,7 @@ mod limitation;
 mod lower;
 mod obligations;
 mod observation;
+mod opaque;
 mod predicate;
 mod process_encoding;
 mod program;

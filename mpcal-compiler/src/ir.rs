@@ -5,6 +5,7 @@
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
+//! * `opaque`: the sets whose elements are bound to Rust types.
 //! * `translated` and `origins`: maps between the model's names and those of its PlusCal translation.
 //! * `alpha_rename`: capture-avoiding copies of expressions.
 //!
@@ -13,6 +14,7 @@
 pub(crate) mod alpha_rename;
 pub(crate) mod layout;
 pub(crate) mod normal;
+pub(crate) mod opaque;
 pub(crate) mod origins;
 pub(crate) mod resolved;
 pub(crate) mod translated;

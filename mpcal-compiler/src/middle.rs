@@ -4,7 +4,7 @@
 //!
 //! 1. `assertions` turns process-local invariants into `assert` steps.
 //! 2. `specialize` makes all operators first-order. The interpreter also runs this form.
-//! 3. `annotations` collects the `@type` comments.
+//! 3. `annotations` collects the `@type` and `@rust` comments.
 //! 4. `monomorphize` copies operators that are used at several types.
 //! 5. `infer` assigns a type to every expression.
 //! 6. `fingerprint` computes `MODEL_HASH`.

@@ -6,6 +6,7 @@ pub use crate::base::operators::{Fixity, Function, Op, Operator, Runtime};
 pub use crate::base::symbol::Symbol;
 pub use crate::front::configuration::Configuration;
 pub use crate::ir::normal::{Block, Body, End, Jump, MappingBody, Normal, Section, Step};
+pub use crate::ir::opaque::OpaqueType;
 pub use crate::ir::resolved::*;
 pub use crate::ir::translated::{ProcedureCopy, RefArgument, TranslatedNames};
 pub use crate::ir::trees::{CheckableModel, Trees};

@@ -2,7 +2,7 @@
 //!
 //! The input is each critical section's reads and writes of its archetype's `ref` parameters. The output is a file in
 //! the format of [`mpcal_values::steps`]. Values keep the encoding of their Rust types, and each type's schema is
-//! logged once, which makes logging cheap.
+//! logged once, which makes logging cheap. A long opaque value is logged as its first bytes and a hash.
 //!
 //! A step is written before it commits, so the log of a killed process has every step that another process could have
 //! observed. There are two exceptions, both at the end of the log. A machine failure can lose the last data written. A
@@ -18,6 +18,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
+use mpcal_values::opaque::abbreviating;
 use mpcal_values::steps::{Access, Frame, Parameter, Step, HEAD, MAX_FRAME};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
@@ -314,7 +315,7 @@ impl Recorder {
     ) {
         let at = self.parameter_index::<I, V>(parameter);
         let is_told = self.parameters.iter().any(|entry| entry.name == parameter && entry.is_logged);
-        let is_repeated = is_variable && (is_write || is_told) && !fits_in(value, MAX_REPEATED_VALUE);
+        let is_repeated = is_variable && (is_write || is_told) && !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
         if is_write || !is_repeated {
             let LoggedParameter { number, has_schemas, .. } = self.parameters[at];
             encode_into(&mut self.accesses, &Access::number(number, is_write, !is_repeated));
@@ -417,9 +418,5 @@ impl Drop for Recorder {
 /// Appends the encoding of `value` to `out`. If `has_schema` is `true`, the step log describes the value's Rust type,
 /// so that type's own encoding is used. Otherwise the value is encoded as a self-describing `Value`.
 fn put(out: &mut Vec<u8>, value: &impl Data, has_schema: bool) {
-    if has_schema {
-        encode_into(out, value);
-    } else {
-        encode_into(out, &value.to_value());
-    }
+    abbreviating(|| if has_schema { encode_into(out, value) } else { encode_into(out, &value.to_value()) });
 }

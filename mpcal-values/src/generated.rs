@@ -399,12 +399,19 @@ macro_rules! __prints_as_value {
 pub use serde;
 
 pub use self::names::variant;
+pub use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
 pub use crate::value::schema::probe::{answer_probe, field_of, probe_schema};
 pub use crate::{
-    __field as field, __kinds as kinds, __names as names, __optional as optional, __record as record,
-    __shapes as shapes, __some_field as some_field, __tags as tags,
+    __field as field, __kinds as kinds, __names as names, __optional as optional, __optional_order as optional_order,
+    __record as record, __shapes as shapes, __some_field as some_field, __tags as tags,
 };
-use crate::{Data, Eval, EvalError, Schema, Value};
+use crate::{Data, Eval, EvalError, Schema, Set, Value};
+
+/// Returns `true` if `value` is an element of the opaque set `name`, for which the configuration lists `samples`.
+#[must_use]
+pub fn in_opaque_set(value: &Value, name: &str, samples: &Set<Value>) -> bool {
+    crate::opaque::set_of(value) == Some(name) || samples.contains(value)
+}
 
 /// Returns the schema of a struct field, for a macro that knows the field's name but not its type.
 ///

@@ -27,6 +27,7 @@ pub use value::changes;
 pub use value::convert::Data;
 pub use value::dynamic::{Address, Value};
 pub use value::function::Function;
+pub use value::opaque::{self, Bytes, Opaque};
 pub use value::schema::Schema;
 pub use value::sequence::{Seq, Slot};
 pub use value::set::Set;

@@ -6,6 +6,7 @@ pub mod changes;
 pub(crate) mod convert;
 pub(crate) mod dynamic;
 pub(crate) mod function;
+pub mod opaque;
 pub(crate) mod print;
 pub(crate) mod schema;
 pub(crate) mod sequence;

@@ -82,6 +82,9 @@ pub struct Interpreted {
     /// The path of the file that preserves the search's warnings for a resumed run. The file is written along with each
     /// checkpoint.
     warnings_file: Mutex<Option<PathBuf>>,
+    /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
+    #[cfg(feature = "runtime")]
+    simulated: std::sync::OnceLock<Result<Box<Interpreted>, String>>,
 }
 
 /// Options that control how a report shows states and how detailed its coverage is.

@@ -2,14 +2,14 @@
 //!
 //! The file format is defined in [`mpcal_values::steps`].
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt::Display;
 use std::io::{self, Read};
 use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{Access, Frame, Parameter, HEAD, MAX_FRAME};
-use mpcal_values::{Schema, Value};
+use mpcal_values::{opaque, Schema, Value};
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
 #[derive(Clone, Debug, Default)]
@@ -139,6 +139,18 @@ impl Recording {
             }
         }
         Ok(Self { processes, refusals })
+    }
+
+    /// Returns the values of opaque types that the committed steps read or wrote, or used as indices.
+    #[must_use]
+    pub fn opaque_values(&self) -> BTreeSet<Value> {
+        let mut found = BTreeSet::new();
+        for access in self.processes.iter().flat_map(|process| &process.steps).flat_map(Step::accesses) {
+            for value in access.value.iter().chain([&access.index]) {
+                opaque::for_each(value, &mut |_, value| _ = found.insert(value.clone()));
+            }
+        }
+        found
     }
 
     /// Returns the total number of committed steps of all processes.

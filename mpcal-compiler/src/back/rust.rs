@@ -4,6 +4,7 @@
 //!
 //! * `Constants`, with the model's operators as methods;
 //! * a struct or enum for each record type, and enums for strings, model values and unions of types;
+//! * an alias for the elements of each set that is bound to a Rust type;
 //! * a marker trait for each mapping macro;
 //! * for each archetype, a struct with one method per critical section, its `State` and its `Label`;
 //! * the model's environment: the global variables, a resource for each mapping macro over each variable, and a
@@ -38,6 +39,7 @@ mod layouts;
 mod macro_globals;
 mod name_allocator;
 mod names;
+mod opaque;
 mod operator;
 mod parameters;
 mod place;
@@ -85,6 +87,8 @@ pub(crate) fn emit(
     let archetypes: Vec<_> = (0..model.archetypes.len()).map(|n| cx.archetype(n)).collect();
     let environment = cx.environment();
     let constants = cx.constants();
+    let opaque = cx.opaque_types();
+    cx.reject_enumerated_opaque_sets();
     let defaults = defaults::Defaults::find(source, model, types, out);
     let records: Vec<_> = types.records.iter().map(|r| cx.record(r, &defaults.clause(r, types))).collect();
     let enums: Vec<_> = (0..types.enums.len()).map(|n| cx.tag_enum(n)).collect();
@@ -112,6 +116,7 @@ pub(crate) fn emit(
             /// The hash that identifies this model. A node rejects peers whose hash differs.
             pub const MODEL_HASH: rt::ModelHash = rt::model_hash(#hash);
 
+            #opaque
             #constants
             #(#records)*
             #(#enums)*
@@ -135,7 +140,7 @@ pub(crate) fn emit(
 }
 
 /// Returns a function that prints an inferred type as the Rust type that the generated code uses for it. The `rt::`
-/// prefix of runtime types is omitted.
+/// prefix of runtime types is omitted, and an opaque type shows its Rust type, as in `Opaque<Bytes>`.
 pub(crate) fn type_printer<'m>(
     source: &'m Sources,
     model: &'m Model,
@@ -143,7 +148,15 @@ pub(crate) fn type_printer<'m>(
     types: &'m Types,
 ) -> impl Fn(&Type) -> String + 'm {
     let cx = Emitter::new(source, model, normal, types);
-    move |t| remove_token_spaces(&cx.rust_type(t).to_string().replace("rt :: ", ""))
+    move |t| {
+        let text = remove_token_spaces(&cx.rust_type(t).to_string().replace("rt :: ", ""));
+        let expand = |piece: &str| {
+            let (word, rest) = piece.split_at(piece.trim_end_matches(|c: char| !c.is_alphanumeric()).len());
+            let opaque = types.opaque.iter().find(|opaque| cx.opaque_name(opaque.name) == word);
+            opaque.map_or_else(|| piece.to_owned(), |opaque| format!("Opaque<{}>{rest}", opaque.rust_text()))
+        };
+        text.split_inclusive(|c: char| !c.is_alphanumeric()).map(expand).collect()
+    }
 }
 
 /// Removes the spaces that `TokenStream::to_string` puts around the punctuation of a type.
@@ -306,6 +319,10 @@ impl Emitter<'_> {
             Type::Int => quote!(i64),
             Type::Str => quote!(rt::Str),
             Type::Atom => quote!(rt::Atom),
+            Type::Opaque(name) => {
+                let name = self.opaque_name(*name);
+                quote!(#name)
+            }
             Type::Enum(id) | Type::Optional(id, _) => {
                 let name = self.enum_name(*id);
                 quote!(#name)

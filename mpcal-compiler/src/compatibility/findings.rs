@@ -363,6 +363,6 @@ fn example(layout: &Layout) -> String {
         LayoutKind::Seq(_) | LayoutKind::Function(..) => "<<>>".to_owned(),
         LayoutKind::Set(_) => "{}".to_owned(),
         LayoutKind::OneOf(variants) => variants.first().map_or_else(|| "...".to_owned(), example),
-        LayoutKind::Model | LayoutKind::Tuple(_) | LayoutKind::Record(_) => "...".to_owned(),
+        LayoutKind::Model | LayoutKind::Opaque(_) | LayoutKind::Tuple(_) | LayoutKind::Record(_) => "...".to_owned(),
     }
 }

@@ -15,6 +15,7 @@ use super::branches::Branch;
 use super::fault::{location, Eval, Fault};
 use super::inputs::Input;
 use super::lower::parameter;
+use super::opaque::RecordedRead;
 use super::program::{Process, Program, VariableLocation};
 use super::section::Transition;
 use super::step_matching::StepMatcher;
@@ -60,6 +61,8 @@ pub(super) struct EvalContext<'r> {
     /// A bound name and a value, which force the `with` statement that binds this name to try only this value. Only
     /// trace validation sets it.
     pub(super) forced_choice: Option<(BoundId, Value)>,
+    /// The result that the read being replayed must have. Only trace validation sets it.
+    pub(super) recorded_read: Option<RecordedRead>,
     /// The global variables that the current path has assigned, with their values from before the step.
     old_values: Vec<(u16, Value)>,
     /// The values that global variables had when the step under trace validation began, as (variable index, value).
@@ -102,6 +105,7 @@ impl<'r> EvalContext<'r> {
             yielded: None,
             matcher: None,
             forced_choice: None,
+            recorded_read: None,
             old_values: Vec::new(),
             step_start_values: Vec::new(),
             keeps_budgets: false,

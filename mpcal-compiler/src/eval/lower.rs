@@ -277,6 +277,11 @@ impl<'p> Lowering<'p> {
     /// Returns the value of a constant. A difference from TLC in it belongs to the constant's declaration, so an
     /// empty `LET` separates the location of the value from that of the use.
     pub(super) fn constant(&mut self, index: usize) -> TermKind {
+        // The observed opaque sets are the first variables of every property.
+        let observed = self.program.observed_sets.iter().position(|id| id.index() == index);
+        if let (Some(variable), Target::Property { .. }) = (observed, &self.target) {
+            return TermKind::Variable(variable);
+        }
         let value = term(self.literal(self.program.constants[index].clone()), self.program.model.constants[index].span);
         TermKind::Let(Vec::new(), Box::new(value))
     }

@@ -86,7 +86,14 @@ impl Program {
         let expressions: Vec<_> = clauses.iter().flat_map(|(_, clause)| clause.exprs()).collect();
         let variables = Variables::new(self, processes, &expressions);
         let mut lowering = variables.lowering(false);
-        let terms: Vec<_> = clauses.iter().map(|(own, clause)| lower(&mut lowering, own.role, clause)).collect();
+        // A temporal formula is expanded for each value of its quantifiers. With real values, `[]P` and `[][A]_v` are
+        // compiled as predicates instead, which contain the quantifiers.
+        let is_temporal = |role, clause: &Clause| {
+            role == Role::Property && (!self.has_real_values || matches!(clause.formula, Formula::Initially(_)))
+        };
+        let terms: Vec<_> = (clauses.iter())
+            .map(|(own, clause)| lower(&mut lowering, own.role, is_temporal(own.role, clause), clause))
+            .collect();
         let spec = variables.declare(lowering.finish());
 
         let (mut builder, mut compiled) = (variables.builder(&spec), Vec::new());
@@ -94,7 +101,8 @@ impl Program {
         let truth = builder.expression(&truth);
         for ((own, clause), term) in clauses.iter().zip(&terms) {
             let mentioned: Arc<[_]> = variables.mentioned_by(&spec, std::slice::from_ref(term)).into();
-            compiled.push((compile(&mut builder, own.role, clause, term).map_err(Fault::of_evaluator)?, mentioned));
+            let clause = compile(&mut builder, is_temporal(own.role, clause), clause, term);
+            compiled.push((clause.map_err(Fault::of_evaluator)?, mentioned));
         }
         let (code, mut properties) = (variables.finish(builder), Vec::new());
         for ((own, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
@@ -119,12 +127,15 @@ impl Program {
     }
 }
 
-/// Translates a clause. Only a clause of a `PROPERTY` becomes a temporal formula.
-fn lower(lowering: &mut Lowering<'_>, role: Role, clause: &Clause) -> Term {
+/// Translates a clause. It becomes a temporal formula if `is_temporal` is `true`, and otherwise a predicate.
+fn lower(lowering: &mut Lowering<'_>, role: Role, is_temporal: bool, clause: &Clause) -> Term {
     let (head, span) = (lowering.expr(clause.formula.head()), clause.formula.head().span);
     let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
     let formula = match &clause.formula {
-        _ if role != Role::Property => head,
+        Formula::Steps(_, Some(subscript)) if role == Role::Property && !is_temporal => {
+            apply(Builtin::ActionOrStutter, vec![head, lowering.expr(subscript)])
+        }
+        _ if !is_temporal => head,
         Formula::Initially(_) => head,
         Formula::Always(_) => apply(Builtin::Always, vec![head]),
         Formula::Steps(_, subscript) => {
@@ -146,15 +157,15 @@ fn lower(lowering: &mut Lowering<'_>, role: Role, clause: &Clause) -> Term {
 /// Compiles `term`, the translation of `clause`.
 fn compile<'s>(
     builder: &mut Builder<'s>,
-    role: Role,
+    is_temporal: bool,
     clause: &Clause,
     term: &'s Term,
 ) -> Result<CompiledClause, mpcal_eval::Error> {
-    Ok(match (role, &clause.formula) {
-        (Role::Property, Formula::Steps(_, subscript)) => CompiledClause::Steps(
+    Ok(match (is_temporal, &clause.formula) {
+        (true, Formula::Steps(_, subscript)) => CompiledClause::Steps(
             builder.steps(term)?.into_iter().map(|[a, v]| (a, subscript.as_ref().map(|_| v))).collect(),
         ),
-        (Role::Property, _) => CompiledClause::Temporal(builder.temporal(term)?),
+        (true, _) => CompiledClause::Temporal(builder.temporal(term)?),
         (_, Formula::Steps(..)) => CompiledClause::Steps(vec![(builder.expression(term), None)]),
         _ => CompiledClause::State(builder.expression(term)),
     })

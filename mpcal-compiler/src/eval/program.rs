@@ -8,15 +8,17 @@ use mpcal_values::Value;
 use super::predicate::Predicate;
 use super::section_code::SectionCode;
 use super::warnings::Watch;
+use crate::base::diagnostic::Diagnostics;
 use crate::base::stack::with_stack;
 use crate::base::symbol::Symbol;
 use crate::compilation::Compilation;
 use crate::ir::normal::{Body, End, Normal, Section};
 use crate::ir::resolved::{
-    ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification, VariableId,
+    ConstantId, ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification, VariableId,
 };
 use crate::ir::translated::TranslatedNames;
 use crate::ir::trees::CheckableModel;
+use crate::middle::annotations::opaque;
 use crate::syntax::ast::Fairness;
 
 /// An executable model: its normal form, together with the values of its constants.
@@ -44,6 +46,12 @@ pub struct Program {
     pub(super) model: Model,
     pub(super) normal: Normal,
     pub(super) constants: Vec<Value>,
+    /// The constants that a `@rust` annotation binds to a Rust type.
+    pub(super) opaque_sets: Vec<ConstantId>,
+    /// The opaque sets whose elements a predicate takes from the state.
+    pub(super) observed_sets: Vec<ConstantId>,
+    /// `true` if the opaque sets have the values of a real run, which may be many and need not be known in advance.
+    pub(super) has_real_values: bool,
     /// For each variable of the model, the part of a state that holds its value. The vector is indexed by variable id.
     locations: Vec<VariableLocation>,
     /// The names that the PlusCal translation declares, which properties may mention.
@@ -189,6 +197,9 @@ impl Program {
             model,
             normal,
             constants,
+            opaque_sets: Vec::new(),
+            observed_sets: Vec::new(),
+            has_real_values: false,
             locations,
             names: TranslatedNames::default(),
             watch: None,
@@ -223,7 +234,27 @@ impl Program {
                 unknown => format!("error: {error}; the configuration has one for {}", unknown.join(", ")),
             }
         })?;
-        Ok(Self { names: names.clone(), ..program })
+        // Malformed annotations are reported when the model is compiled to Rust.
+        let opaque = opaque::find(compilation.sources(), &program.model, &mut Diagnostics::default());
+        Ok(Self { names: names.clone(), opaque_sets: opaque.iter().map(|own| own.constant).collect(), ..program })
+    }
+
+    /// Returns a copy that has compiled nothing yet, so that its constants can still change.
+    pub(super) fn uncompiled(&self) -> Self {
+        Self {
+            model: self.model.clone(),
+            normal: self.normal.clone(),
+            constants: self.constants.clone(),
+            opaque_sets: self.opaque_sets.clone(),
+            observed_sets: Vec::new(),
+            has_real_values: false,
+            locations: self.locations.clone(),
+            names: self.names.clone(),
+            watch: None,
+            is_counting: false,
+            code: OnceLock::new(),
+            conditions: OnceLock::new(),
+        }
     }
 
     /// Returns the name of the `--mpcal` block.

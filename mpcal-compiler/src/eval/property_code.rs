@@ -16,7 +16,7 @@ use super::lower::{term, Lowering, Target};
 use super::predicate::{Evaluation, Part, StateView};
 use super::program::{Process, Program, VariableLocation};
 use crate::base::source::Span;
-use crate::ir::resolved::{Expr, Observation, VariableId};
+use crate::ir::resolved::{ConstantId, Expr, Observation, VariableId};
 
 /// Compiled formulas over the states of a model with a fixed list of processes.
 #[derive(Debug)]
@@ -31,6 +31,8 @@ pub(super) struct PropertyCode {
 enum Source {
     /// The global variable with this index.
     Global(usize),
+    /// The elements of an opaque set that occur anywhere in the current or next state. They count as constant.
+    OpaqueSet(ConstantId),
     /// A variable of the translation, or the whole local states for [`Observation::Everything`].
     Processes {
         observation: Observation,
@@ -58,6 +60,10 @@ impl<'p> Variables<'p> {
         let inputs = Inputs::new(&program.model, Input::of);
         let mentioned: BTreeSet<_> = expressions.iter().flat_map(|e| inputs.of(e)).collect();
         let mut own = Self { program, inputs, sources: Vec::new(), names: Vec::new(), terms: HashMap::new() };
+        for id in &program.observed_sets {
+            own.sources.push(Source::OpaqueSet(*id));
+            own.names.push(program.model.constants[id.index()].name.to_string());
+        }
         for input in mentioned {
             if let Input::Variable(id) = input {
                 own.add(id, processes);
@@ -138,7 +144,7 @@ impl<'p> Variables<'p> {
                 Source::Processes { domain: Some(Value::Set(ids)), .. } => {
                     samples.push((variable, Value::function(ids.iter().map(|id| (id.clone(), id.clone())).collect())));
                 }
-                Source::Processes { .. } => {}
+                Source::Processes { .. } | Source::OpaqueSet(_) => {}
                 Source::Global(at) => globals.extend(first.iter().map(|state| (variable, state.globals[*at].clone()))),
             }
         }
@@ -170,6 +176,7 @@ impl Source {
     fn each_component(&self, state: &StateView<'_>, entry: Option<usize>, visit: &mut dyn FnMut(usize)) {
         match self {
             Self::Global(at) => visit(*at),
+            Self::OpaqueSet(_) => {}
             Self::Processes { owners, .. } => {
                 let owners = entry.map_or(&owners[..], |at| &owners[at..=at]);
                 owners.iter().for_each(|owner| visit(state.globals.len() + owner));
@@ -185,17 +192,19 @@ impl Source {
         is_stale
     }
 
-    /// Returns the variable's value in `state`, or `None` if it has none. `entries` is scratch space.
+    /// Returns the variable's value in `state`, or `None` if it has none. `other` is the other state of a step, and
+    /// `entries` is scratch space.
     fn load(
         &self,
         program: &Program,
-        state: &StateView<'_>,
+        (state, other): (&StateView<'_>, Option<&StateView<'_>>),
         session: &mut Session<'_>,
         entries: &mut Vec<Handle>,
     ) -> Option<Handle> {
         let (observation, owners, domain) = match self {
             _ if self.is_stale(state) => return None,
             Self::Global(at) => return Some(session.import(state.globals.get(*at)?)),
+            Self::OpaqueSet(id) => return Some(session.import(&program.observed_set(*id, &[Some(state), other]))),
             Self::Processes { observation: Observation::HasEnded, .. } => {
                 return Some(session.import(&Value::Bool(state.processes.iter().all(|process| process.has_ended()))));
             }
@@ -222,11 +231,11 @@ impl PropertyCode {
     ) -> Session<'_> {
         let (mut session, mut entries) = (self.expressions.session(), Vec::with_capacity(now.processes.len()));
         for variable in variables {
-            let value = self.sources[*variable].load(program, now, &mut session, &mut entries);
+            let value = self.sources[*variable].load(program, (now, next), &mut session, &mut entries);
             session.load(*variable, value);
         }
         for (next, variable) in next.into_iter().flat_map(|next| variables.iter().map(move |at| (next, *at))) {
-            let value = self.sources[variable].load(program, next, &mut session, &mut entries);
+            let value = self.sources[variable].load(program, (next, Some(now)), &mut session, &mut entries);
             session.load_next(variable, value);
         }
         session

@@ -391,7 +391,7 @@ impl<'r> EvalContext<'r> {
                 let filter = self.filter_of(rest);
                 let element = self.pick(set, |run, element| {
                     run.bind(*bound, Ok(element));
-                    !matches!(run.steps(filter), Err(PathStop::Blocked))
+                    run.may_yield(*bound, element) && !matches!(run.steps(filter), Err(PathStop::Blocked))
                 })?;
                 self.bind(*bound, Ok(element));
             }

@@ -19,6 +19,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::context::{part, EvalContext};
+use super::opaque::RecordedRead;
 use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors};
 use crate::base::source::Span;
@@ -416,8 +417,9 @@ impl<'r> EvalContext<'r> {
         } else {
             // The macro must choose the logged value, so the other elements of its set need not be tried.
             self.forced_choice = yielded_name(&body.read).map(|bound| (bound, recorded.clone()));
+            self.recorded_read = RecordedRead::of(self.program, &body.read, &recorded);
             let read = self.mapping(*variable, indices.clone(), None, &body.read);
-            self.forced_choice = None;
+            (self.forced_choice, self.recorded_read) = (None, None);
             if read? != Some(Ok(recorded)) {
                 return Err(PathStop::Blocked);
             }

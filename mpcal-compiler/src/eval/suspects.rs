@@ -87,8 +87,9 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
     let order_independent = order_independent_choices(model);
     let origins: Vec<_> = model.operators.iter().map(|o| OperatorOrigin::of(o, compilation.sources())).collect();
     let is_mixed = |e: &Expr| !types.of(e.id).is_comparable(&types.records);
-    let is_scalar =
-        |e: &Expr| matches!(types.of(e.id), Type::Int | Type::Bool | Type::Str | Type::Atom | Type::Enum(_));
+    let is_scalar = |e: &Expr| {
+        matches!(types.of(e.id), Type::Int | Type::Bool | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_))
+    };
     let is_literal = |e: &Expr| matches!(e.kind, ExprKind::Int(-16..=16));
     let may_differ = |e: &Expr| match &e.kind {
         ExprKind::Set(elements) => elements.len() > 1 && is_mixed(e),

@@ -34,6 +34,8 @@ pub(crate) enum LayoutKind {
     Str,
     /// Any model value.
     Model,
+    /// An opaque value, with the text of its Rust type.
+    Opaque(Symbol),
     /// One string or model value.
     Constant(Tag),
     Seq(Layout),
@@ -78,6 +80,7 @@ impl Layout {
         let has_dynamic_part = match &kind {
             LayoutKind::Value => true,
             LayoutKind::Bool | LayoutKind::Int | LayoutKind::Str | LayoutKind::Model | LayoutKind::Constant(_) => false,
+            LayoutKind::Opaque(_) => false,
             LayoutKind::Seq(part) | LayoutKind::Set(part) => part.has_dynamic_part,
             LayoutKind::Function(key, value) => key.has_dynamic_part || value.has_dynamic_part,
             LayoutKind::Tuple(parts) | LayoutKind::OneOf(parts) => parts.iter().any(|part| part.has_dynamic_part),
@@ -132,6 +135,7 @@ impl Layout {
             LayoutKind::Int => "Int".to_owned(),
             LayoutKind::Str => "Str".to_owned(),
             LayoutKind::Model => "ATOM".to_owned(),
+            LayoutKind::Opaque(rust) => format!("Opaque<{rust}>"),
             LayoutKind::Constant(Tag::Str(text)) => format!("{:?}", &**text),
             LayoutKind::Constant(Tag::Model(name)) => name.to_string(),
             LayoutKind::Seq(item) => format!("Seq({})", item.text()),

@@ -169,6 +169,8 @@ pub struct Annotations {
     pub aliases: Aliases,
     /// The source text of each `@type` annotation, keyed by the span of the annotated declaration.
     pub types: HashMap<Span, Symbol>,
+    /// The sets that a `@rust` annotation binds to a Rust type.
+    pub opaque: Vec<super::opaque::OpaqueType>,
 }
 
 /// An operator definition.
@@ -553,11 +555,11 @@ impl Model {
         }
     }
 
-    /// Returns the model value that the configuration assigns to the constant, or `None` if it assigns none.
+    /// Returns the model value that the configuration assigns to the constant, unless the program supplies the value.
     #[must_use]
     pub fn constant_tag(&self, id: ConstantId) -> Option<Tag> {
         match &self.constants[id.index()].given {
-            Some(Literal::Model(name)) => Some(Tag::Model(*name)),
+            Some(Literal::Model(name)) if self.opaque_type_of_sample(*name).is_none() => Some(Tag::Model(*name)),
             _ => None,
         }
     }

@@ -22,6 +22,8 @@ pub enum Type {
     Str,
     /// An arbitrary model value.
     Atom,
+    /// An element of the [opaque set](crate::ir::opaque::OpaqueType) with this name.
+    Opaque(Symbol),
     /// One of a fixed set of strings and model values. The index points into
     /// [`Types::enums`](crate::middle::infer::Types::enums).
     Enum(usize),
@@ -74,7 +76,7 @@ impl Type {
             Type::Optional(_, t) => t.is_copy(),
             Type::Tuple(items) | Type::Kinds(_, items) => items.iter().all(Type::is_copy),
             Type::Str | Type::Atom | Type::Set(_) | Type::Seq(_) | Type::Function(..) => false,
-            Type::Record(_) | Type::Value => false,
+            Type::Opaque(_) | Type::Record(_) | Type::Value => false,
         }
     }
 
@@ -96,6 +98,7 @@ impl Type {
         f(self)
             || match self {
                 Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) | Type::Value => false,
+                Type::Opaque(_) => false,
                 Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) => within(t),
                 Type::Tuple(items) | Type::Kinds(_, items) => items.iter().any(within),
                 Type::Function(k, v) => within(k) || within(v),
@@ -118,9 +121,9 @@ impl Type {
         self.rank().is_some()
     }
 
-    /// Classifies this type's values into one of six kinds, numbered from 0: boolean, integer, string or model value,
-    /// set, function (including sequences and tuples), and record. Returns `None` for a union or the dynamic type,
-    /// which can mix kinds.
+    /// Classifies this type's values into one of seven kinds, numbered from 0: boolean, integer, string or model value,
+    /// set, function (including sequences and tuples), record, and opaque value. Returns `None` for a union or the dynamic
+    /// type, which can mix kinds.
     fn rank(&self) -> Option<u8> {
         match self {
             Type::Bool => Some(0),
@@ -129,6 +132,7 @@ impl Type {
             Type::Set(_) => Some(3),
             Type::Seq(_) | Type::Tuple(_) | Type::Function(..) => Some(4),
             Type::Record(_) => Some(5),
+            Type::Opaque(_) => Some(6),
             Type::Optional(..) | Type::Kinds(..) | Type::Value => None,
         }
     }

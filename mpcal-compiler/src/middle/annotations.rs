@@ -3,6 +3,8 @@
 //! `\* @type: Int -> Seq($message);` above a declaration fixes its type, and `\* @typeAlias: message = …;` anywhere in
 //! a file defines an alias. In: the source files. Out: the well-formed annotations, and errors for the rest.
 
+pub(crate) mod opaque;
+
 use std::collections::HashSet;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
@@ -22,7 +24,7 @@ const WORD: &str = "@type:";
 ///
 /// Reports annotations that are malformed or precede no declaration. `block` is the span of the MPCal block.
 pub(crate) fn find(sources: &Sources, model: &Model, block: Span, out: &mut Diagnostics) -> Annotations {
-    let mut annotations = Annotations::default();
+    let mut annotations = Annotations { opaque: opaque::find(sources, model, out), ..Annotations::default() };
     for file in sources.files() {
         collect_aliases(file, &mut annotations, out);
     }

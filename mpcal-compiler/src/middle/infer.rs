@@ -22,12 +22,14 @@
 mod always_fails;
 mod annotation_mismatch;
 mod choose_order;
+mod constants;
 mod copy;
 mod expr;
 mod finalize;
 mod flow;
 mod generate;
 mod kinds;
+mod naming;
 mod narrow;
 mod notation;
 mod recursive_types;
@@ -41,7 +43,9 @@ mod untyped;
 
 use std::collections::HashMap;
 
+use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Step};
+use crate::ir::opaque::OpaqueType;
 use crate::ir::resolved::{ConstantId, ExprId, MappingMacroId, Model, VariableId};
 use crate::ir::types::{KindEnum, Record, TagEnum, Type};
 use generate::infer_with;
@@ -144,6 +148,8 @@ pub struct Types {
     /// The Rust enums to generate for union types, such as "an integer or a record". [`Type::Kinds`] holds an index
     /// into this list.
     pub kinds: Vec<KindEnum>,
+    /// The opaque types that [`Type::Opaque`] refers to.
+    pub opaque: Vec<OpaqueType>,
     /// The variables that are used with conflicting types, and therefore fall back to the dynamic type `Value`.
     pub untyped: Vec<VariableId>,
     /// The declarations whose inferred type would contain itself. They have the dynamic type `Value` instead, which
@@ -202,6 +208,11 @@ pub struct MappingUse {
 }
 
 impl Types {
+    /// Returns the opaque type that a [`Type::Opaque`] of this model names.
+    pub(crate) fn opaque_type(&self, name: Symbol) -> &OpaqueType {
+        self.opaque.iter().find(|opaque| opaque.name == name).expect("every opaque type is listed")
+    }
+
     /// Returns the type of an expression, or the dynamic type if `id` was allocated after inference.
     #[must_use]
     pub fn of(&self, id: ExprId) -> &Type {

@@ -8,12 +8,12 @@ use crate::Str;
 
 /// A TLC model value: an opaque named constant that is equal only to itself.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
-pub struct Atom(pub(crate) Str);
+pub struct Atom(#[serde(with = "super::opaque::name")] pub(crate) Str);
 
 impl<'de> Deserialize<'de> for Atom {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
-        struct Atom(Str);
+        struct Atom(#[serde(with = "super::opaque::name")] Str);
 
         crate::value::schema::probe::answer_probe::<Self, D>()?;
         Atom::deserialize(deserializer).map(|Atom(name)| Self(name))

@@ -40,7 +40,7 @@ pub enum Value {
     /// A string.
     Str(Str),
     /// A TLC model value: an opaque named constant that is equal only to itself.
-    Model(Str),
+    Model(#[serde(with = "super::opaque::name")] Str),
     /// A set.
     Set(Set<Value>),
     /// A function with domain `1..n`: a tuple or sequence.
@@ -269,7 +269,7 @@ enum Encoded {
     Bool(bool),
     Int(i64),
     Str(Str),
-    Model(Str),
+    Model(#[serde(with = "super::opaque::name")] Str),
     Set(Set<Value>),
     Seq(Seq<Value>),
     Function(Function<Value, Value>),

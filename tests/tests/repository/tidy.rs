@@ -35,7 +35,16 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("prettyplease::", &["mpcal-compiler/src/back/rust.rs"]),
         ("clap::", &["mpcal-build/src/cli.rs", "mpcal-build/src/cli/"]),
         ("postcard::", &["mpcal-runtime/src/base/encoding.rs"]),
-        ("postcard::", &["mpcal-values/src/steps.rs", "mpcal-values/src/value/schema/probe.rs"]),
+        (
+            "postcard::",
+            &[
+                "mpcal-values/src/steps.rs",
+                "mpcal-values/src/value/schema/probe.rs",
+                "mpcal-values/src/value/opaque/codec.rs",
+            ],
+        ),
+        ("rmp_serde::", &["mpcal-values/src/value/opaque/codec.rs"]),
+        ("xxhash_rust::", &["mpcal-values/src/value/opaque/name.rs"]),
         ("lz4_flex::", &["mpcal-runtime/src/step_log.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),
         ("arcstr::", &["mpcal-values/src/value/text.rs"]),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use mpcal_check::trace::{ProcessLog, Recording};
 use mpcal_compiler::recorded::{TraceSpecification, DEFINITIONS, UNEXPLAINED};
-use mpcal_values::{Str, Value};
+use mpcal_values::{opaque, Str, Value};
 
 use super::super::{report, Exit, MessageFormat};
 use super::LogArguments;
@@ -59,6 +59,7 @@ impl Tla {
         let compilation = report::compile(config, &self.file, format, |c| c.normal().is_some())?;
         let following = compilation.trace_validation_model().map_err(|message| fail(&message, None))?;
         let constants = compilation.configuration().map(|found| found.constants()).unwrap_or_default();
+        let constants = with_opaque_values(&constants, &recording);
         let module = module(&following, &recording).ok_or_else(|| {
             let help = format!("add these lines after the comment that contains the model:\n{BEGIN}\n{END}");
             fail("the model has no translation markers for `pcal.trans`", Some(&help))
@@ -104,8 +105,8 @@ fn steps(process: &ProcessLog, following: &TraceSpecification) -> String {
         let accesses = accesses.iter().filter(|access| access.is_write || is_mapped(&access.parameter));
         let accesses = accesses.map(|access| {
             let is_write = if access.is_write { "TRUE" } else { "FALSE" };
-            let index = &access.index;
-            let value = access.value.as_ref().map(ToString::to_string).unwrap_or_default();
+            let index = opaque_as_strings(&access.index);
+            let value = access.value.as_ref().map(|value| opaque_as_strings(value).to_string()).unwrap_or_default();
             format!(
                 "[parameter |-> {}, write |-> {is_write}, index |-> {index}, value |-> {value}]",
                 string(&access.parameter)
@@ -114,4 +115,31 @@ fn steps(process: &ProcessLog, following: &TraceSpecification) -> String {
         format!("[label |-> {}, accesses |-> <<{}>>]", string(&step.label), accesses.collect::<Vec<_>>().join(", "))
     });
     format!("process = {} -> <<\n      {}>>", process.id, steps.collect::<Vec<_>>().join(",\n      "))
+}
+
+/// Adds the recorded opaque values, as strings, to their sets in the text of the section `CONSTANTS`.
+fn with_opaque_values(constants: &str, recording: &Recording) -> String {
+    let values = recording.opaque_values();
+    let extend = |line: &str| {
+        let (name, samples) = line.strip_suffix('}')?.split_once(" = {")?;
+        let own = values.iter().filter(|value| opaque::set_of(value) == Some(name.trim()));
+        let own = own.map(|value| opaque_as_strings(value).to_string());
+        let all: Vec<_> =
+            Some(samples.to_owned()).filter(|samples| !samples.is_empty()).into_iter().chain(own).collect();
+        Some(format!("{name} = {{{}}}", all.join(", ")))
+    };
+    constants.lines().map(|line| extend(line).unwrap_or_else(|| line.to_owned()) + "\n").collect()
+}
+
+/// Replaces each opaque value inside `value` by its name as a string, because TLA+ has no literal for a model value.
+fn opaque_as_strings(value: &Value) -> Value {
+    match value {
+        Value::Model(name) if opaque::set_of(value).is_some() => Value::Str(name.clone()),
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => value.clone(),
+        Value::Set(elements) => Value::Set(elements.iter().map(opaque_as_strings).collect()),
+        Value::Seq(items) => Value::Seq(items.iter().map(opaque_as_strings).collect()),
+        Value::Function(entries) => Value::function(
+            entries.iter().map(|(key, entry)| (opaque_as_strings(&key), opaque_as_strings(entry))).collect(),
+        ),
+    }
 }

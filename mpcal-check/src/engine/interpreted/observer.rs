@@ -35,7 +35,7 @@ const MAX_VALUE_CHARS: usize = 400;
 
 impl Invariants for Interpreted {
     fn observer(&self) -> Box<dyn Observe> {
-        Box::new(Observer::new(self).unwrap_or_else(|why| panic!("{why}")))
+        Box::new(self.simulated().and_then(Observer::new).unwrap_or_else(|why| panic!("{why}")))
     }
 }
 

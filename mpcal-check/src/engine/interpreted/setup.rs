@@ -1,9 +1,11 @@
 //! The construction of an [`Interpreted`] system: its predicates, its liveness properties and its initial states.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use mpcal_compiler::eval::{ConfiguredProperty, Fault, Obligation, Program, Role, Suspects, Temporal};
-use mpcal_compiler::Compilation;
+use mpcal_compiler::{Compilation, Sources};
+use mpcal_values::Value;
 use parking_lot::Mutex;
 
 use super::canonicalizer::Canonicalizer;
@@ -23,7 +25,35 @@ impl Interpreted {
         code: Option<Code>,
         warns: bool,
     ) -> Result<Self, String> {
-        let sources = compilation.sources().clone();
+        let suspects = (warns && code.is_some()).then(|| Suspects::of(&program, compilation));
+        Self::build(program, compilation.sources().clone(), code, suspects)
+    }
+
+    /// Returns this system with the opaque `values` added to their sets, or `None` if there are none.
+    pub(crate) fn with_opaque_values(&self, values: impl FnOnce() -> BTreeSet<Value>) -> Result<Option<Self>, String> {
+        let ModelContext { program, sources, .. } = &*self.shared;
+        let values = if program.has_opaque_sets() { values() } else { BTreeSet::new() };
+        let extended = (!values.is_empty()).then(|| program.with_opaque_values(&values));
+        extended.map(|program| Self::build(program, sources.clone(), None, None)).transpose()
+    }
+
+    /// Returns the system whose predicates a simulation evaluates, in which opaque sets have the values of the run.
+    #[cfg(feature = "runtime")]
+    pub(super) fn simulated(&self) -> Result<&Self, String> {
+        let ModelContext { program, sources, .. } = &*self.shared;
+        if !program.has_opaque_sets() {
+            return Ok(self);
+        }
+        let build = || Self::build(program.with_observed_opaque_values(), sources.clone(), None, None).map(Box::new);
+        self.simulated.get_or_init(build).as_deref().map_err(Clone::clone)
+    }
+
+    fn build(
+        program: Program,
+        sources: Sources,
+        code: Option<Code>,
+        suspects: Option<Suspects>,
+    ) -> Result<Self, String> {
         let report = |fault: Fault| format!("error: {}", describe_fault(&sources, &fault));
         let skipped =
             program.check_assumptions().map_err(report)?.into_iter().map(|at| file_and_line(&sources, at)).collect();
@@ -33,7 +63,7 @@ impl Interpreted {
         let mut shared = ModelContext {
             globals: program.globals().map(|_| Interner::default()).collect(),
             processes: first.iter().map(|_| Interner::default()).collect(),
-            suspects: (warns && code.is_some()).then(|| Suspects::of(&program, compilation)),
+            suspects,
             program,
             sources,
             code,
@@ -82,6 +112,8 @@ impl Interpreted {
             skipped,
             display: DisplayOptions::default(),
             warnings_file: Mutex::default(),
+            #[cfg(feature = "runtime")]
+            simulated: std::sync::OnceLock::new(),
         })
     }
 

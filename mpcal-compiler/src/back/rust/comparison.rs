@@ -105,6 +105,9 @@ impl Emitter<'_> {
 
     /// Generates `x \in set` without first checking that `x` is assigned.
     fn value_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Rust {
+        if let Some(test) = self.opaque_membership(x, set, s) {
+            return test;
+        }
         let ty = self.type_of(x);
         match &set.kind {
             ExprKind::Builtin(op, args) => match (op.id, &ty) {
@@ -181,7 +184,7 @@ fn conversion_may_fail(from: &Type, to: &Type) -> bool {
     match (from, to) {
         (a, b) if a == b => false,
         (Type::Value | Type::Kinds(..) | Type::Str | Type::Atom | Type::Enum(_), _) => true,
-        (Type::Optional(..) | Type::Record(_), _) => true,
+        (Type::Optional(..) | Type::Record(_) | Type::Opaque(_), _) | (_, Type::Opaque(_)) => true,
         (Type::Set(a), Type::Set(b)) | (Type::Seq(a), Type::Seq(b)) => conversion_may_fail(a, b),
         (Type::Function(k, v), Type::Function(l, w)) => conversion_may_fail(k, l) || conversion_may_fail(v, w),
         (Type::Tuple(xs), Type::Tuple(ys)) => xs.iter().zip(ys).any(|(x, y)| conversion_may_fail(x, y)),
@@ -205,7 +208,10 @@ fn is_lazy(set: &Expr) -> bool {
 
 impl Emitter<'_> {
     /// Generates a test that `x`, a reference to a dynamic `Value`, is an element of `set`.
-    fn value_in(&self, x: Rust, set: &Expr, s: &Scope) -> Rust {
+    pub(super) fn value_in(&self, x: Rust, set: &Expr, s: &Scope) -> Rust {
+        if let Some(test) = self.opaque_value_in(&x, set, s) {
+            return test;
+        }
         let test = |set: &Expr| {
             let tested = &self.temporaries.tested;
             let test = self.value_in(rust!(#tested), set, s).into_result();

@@ -51,7 +51,9 @@ impl<'m> Emitter<'m> {
     /// Returns the fields of `Constants` that a production node uses, in declaration order.
     pub(super) fn production_fields(&self) -> Vec<ConstantField<'m>> {
         let used = production::used_constants(self.model, self.normal);
-        self.constant_fields().into_iter().filter(|field| used.contains(&field.id)).collect()
+        // The field of an opaque set has only the checker's samples.
+        let is_used = |id| used.contains(&id) && self.model.opaque_type(id).is_none();
+        self.constant_fields().into_iter().filter(|field| is_used(field.id)).collect()
     }
 
     /// Returns the names of the production methods. An operator of the same name keeps that name, and the production
@@ -227,6 +229,15 @@ impl<'m> Emitter<'m> {
             Literal::Str(text) => {
                 let text = &**text;
                 (quote!(rt::Str::literal(#text)), Type::Str)
+            }
+            Literal::Model(name)
+                if !untyped && *ty != Type::Atom && self.model.opaque_type_of_sample(*name).is_some() =>
+            {
+                let (name, rust) = (&**name, self.rust_type(ty));
+                return match ty {
+                    Type::Opaque(_) => quote!(#rust::sample(#name)),
+                    _ => quote!(#rust::from(rt::Opaque::sample(#name))),
+                };
             }
             Literal::Model(name) => {
                 let name = &**name;

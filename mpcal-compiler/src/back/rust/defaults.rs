@@ -168,6 +168,7 @@ impl DefaultLiteral {
             Type::Int => matches!(self, Self::Int(_)),
             Type::Str => matches!(self, Self::Tag(Tag::Str(_))),
             Type::Atom => matches!(self, Self::Tag(Tag::Model(_))),
+            Type::Opaque(_) => false,
             Type::Enum(id) => is_variant(id),
             Type::Optional(id, payload) => is_variant(id) || self.fits(payload, types),
             Type::Kinds(_, kinds) => kinds.iter().any(|kind| self.fits(kind, types)),

@@ -123,6 +123,15 @@ impl Emitter<'_> {
                 )
             }
         };
+        let key = match &e.payload {
+            Some(Type::Opaque(_)) => Some(quote!(rt::Opaque::sort_key)),
+            Some(Type::Kinds(_, kinds)) if kinds.iter().any(|t| matches!(t, Type::Opaque(_))) => {
+                Some(quote!(rt::Data::to_value))
+            }
+            _ => None,
+        };
+        let derived_order = key.is_none().then(|| quote!(PartialOrd, Ord,));
+        let order = key.map(|key| quote!(rt::optional_order!(#name, #key);));
         let copy = if copy { quote!(Copy,) } else { quote!() };
         // For an enum without a payload, `rt::tags!` implements serialization.
         let serde_derives = e.payload.is_some().then(|| {
@@ -133,12 +142,13 @@ impl Emitter<'_> {
         });
         quote! {
             #[doc = #doc]
-            #[derive(Clone, #copy Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+            #[derive(Clone, #copy Debug, PartialEq, Eq, #derived_order Hash)]
             #serde_derives
             pub enum #name {
                 #declared
             }
             #macro_call
+            #order
         }
     }
 }

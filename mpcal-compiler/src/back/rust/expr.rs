@@ -362,9 +362,8 @@ impl Emitter<'_> {
                 Some(at) => self.index_of_code(self.downcast(function, at), i, s),
                 None => self.dynamic_index(function, i, s),
             },
-            Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) | Type::Set(_) | Type::Value => {
-                self.dynamic_index(function, i, s)
-            }
+            Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) => self.dynamic_index(function, i, s),
+            Type::Opaque(_) | Type::Set(_) | Type::Value => self.dynamic_index(function, i, s),
         }
     }
 

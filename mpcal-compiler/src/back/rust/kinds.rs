@@ -98,6 +98,7 @@ fn description(t: &Type) -> &'static str {
         Type::Int => "A number",
         Type::Str => "A string",
         Type::Atom => "A model value",
+        Type::Opaque(_) => "An opaque value",
         Type::Enum(_) => "A string or model value",
         Type::Set(_) => "A set",
         Type::Seq(_) => "A sequence",

@@ -94,6 +94,7 @@ impl<'m> Layouts<'m> {
             Type::Int => LayoutKind::Int,
             Type::Str => LayoutKind::Str,
             Type::Atom => LayoutKind::Model,
+            Type::Opaque(name) => LayoutKind::Opaque(self.cx.types.opaque_type(*name).rust_text().into()),
             Type::Set(element) => LayoutKind::Set(self.of(element)),
             Type::Seq(item) => LayoutKind::Seq(self.of(item)),
             Type::Tuple(items) => LayoutKind::Tuple(items.iter().map(|item| self.of(item)).collect()),

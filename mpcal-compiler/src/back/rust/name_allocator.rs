@@ -174,6 +174,13 @@ pub(super) struct ArchetypeNames {
     pub(super) taken: NameSet,
 }
 
+/// The Rust names for an opaque set.
+pub(super) struct OpaqueNames {
+    /// The name of the alias for the set's elements.
+    pub(super) alias: String,
+    pub(super) marker: String,
+}
+
 /// The Rust names for one parameter of an archetype.
 pub(super) struct ParameterNames {
     /// The name of the field that holds the parameter.
@@ -194,6 +201,10 @@ pub(super) struct RustNames {
     getters: HashMap<Symbol, String>,
     /// A map from the model's name of each constant and operator to its Rust identifier.
     operators: HashMap<Symbol, String>,
+    /// The names for each opaque set, keyed by the name of its constant.
+    pub(super) opaque: HashMap<Symbol, OpaqueNames>,
+    /// The name of the module that declares the opaque types, if there are any.
+    pub(super) opaque_module: Option<String>,
     pub(super) records: Vec<String>,
     pub(super) record_variants: Vec<Vec<String>>,
     pub(super) enums: Vec<String>,
@@ -220,6 +231,12 @@ impl RustNames {
         let parameters: Vec<_> = archetypes.iter().map(|name| taken.take(&format!("{name}Parameters"), "")).collect();
         let declared = model.mapping_macros.iter().enumerate().filter(|(n, m)| m.declaration.index() == *n);
         let markers = declared.map(|(_, m)| taken.take(&pascal(&m.name), "Mapping")).collect();
+        let opaque_module = types.opaque.first().map(|_| taken.take("opaque_types", ""));
+        let opaque = types.opaque.iter().map(|opaque| {
+            let alias = taken.take(&pascal(&opaque.name), "Element");
+            (opaque.name, OpaqueNames { marker: taken.take(&format!("{alias}Set"), ""), alias })
+        });
+        let opaque = opaque.collect();
         let records: Vec<_> = types.records.iter().map(|r| taken.take(&pascal(&r.name), "Record")).collect();
         let enums: Vec<_> = types.enums.iter().map(|e| taken.take(&pascal(&e.name), &suffix(e))).collect();
         let kinds: Vec<_> = types.kinds.iter().map(|k| taken.take(&pascal(&k.name), "Value")).collect();
@@ -239,6 +256,8 @@ impl RustNames {
                 .iter()
                 .map(|e| variants(e.kinds.iter().map(|(_, name)| &**name), false))
                 .collect(),
+            opaque,
+            opaque_module,
             kinds,
             values,
             records,

@@ -229,6 +229,9 @@ impl Emitter<'_> {
 
     /// Generates an application of a built-in operator, as its entry in the operator table specifies.
     pub(super) fn builtin(&self, op: &'static Operator, args: &[Expr], e: &Expr, s: &Scope) -> Code {
+        if let Some(code) = self.opaque_subset(op, args, s) {
+            return code;
+        }
         match op.runtime {
             Runtime::Form => self.special_form(op, args, e, s),
             Runtime::None(why) => self.unsupported_expr(e, &format!("`{}`", op.name), why),

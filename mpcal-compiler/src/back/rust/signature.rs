@@ -45,7 +45,9 @@ pub(super) fn instantiate(signature: &str, arguments: &[Type]) -> (Vec<(Type, bo
 fn bind_variables<'s>(shape: &TypePattern<'s>, t: &Type, bindings: &mut HashMap<&'s str, Type>) {
     match (shape, t) {
         (TypePattern::Name(name), t) => match bindings.get(name) {
-            Some(previous) if previous != t => {
+            // An opaque value is wrapped in the optional type, because a dynamic value would copy its contents.
+            Some(previous) if is_optional_opaque(previous, t) => {}
+            Some(previous) if previous != t && !is_optional_opaque(t, previous) => {
                 bindings.insert(name, Type::Value);
             }
             _ => {
@@ -77,6 +79,11 @@ fn bind_variables<'s>(shape: &TypePattern<'s>, t: &Type, bindings: &mut HashMap<
         }
         (TypePattern::Type(_), _) => {}
     }
+}
+
+/// Returns `true` if `payload` is an opaque type and `optional` holds either such a value or a placeholder.
+fn is_optional_opaque(optional: &Type, payload: &Type) -> bool {
+    matches!((optional, payload), (Type::Optional(_, own), Type::Opaque(_)) if **own == *payload)
 }
 
 impl TypePattern<'_> {

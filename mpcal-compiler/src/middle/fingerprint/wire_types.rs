@@ -43,6 +43,8 @@ impl<'t> WireTypes<'t> {
             Type::Int => self.node("integer", []),
             Type::Str => self.node("string", []),
             Type::Atom => self.node("model value", []),
+            // The contents are self-describing, so nodes may bind the set to different versions of a Rust type.
+            Type::Opaque(_) => self.node("opaque value", []),
             Type::Value => self.node("dynamic", []),
             Type::Enum(id) => self.tags(*id).0,
             Type::Optional(id, payload) => self.tags(*id).number(self.of(payload)).0,

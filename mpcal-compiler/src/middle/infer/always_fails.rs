@@ -228,7 +228,7 @@ impl<'m> FailureChecker<'m> {
             Type::Bool => Some(CertainKind::Bool),
             Type::Int => Some(CertainKind::Int),
             Type::Str => Some(CertainKind::Str),
-            Type::Atom => Some(CertainKind::Model),
+            Type::Atom | Type::Opaque(_) => Some(CertainKind::Model),
             Type::Enum(id) => {
                 let tags = &self.types.enums[*id].tags;
                 let strings = tags.iter().filter(|(tag, _)| matches!(tag, Tag::Str(_))).count();

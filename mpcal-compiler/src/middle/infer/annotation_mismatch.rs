@@ -41,7 +41,7 @@ impl AnnotatedType {
             Term::Bool => AnnotatedType::Bool,
             Term::Int => AnnotatedType::Int,
             Term::Tags(row) if solver.tags[solver.find_tag_row(*row)].has_strings() => AnnotatedType::Str,
-            Term::Tags(_) => AnnotatedType::Model,
+            Term::Tags(_) | Term::Opaque(_) => AnnotatedType::Model,
             Term::Set(t) => AnnotatedType::Set(boxed(*t)),
             Term::Seq(t) => AnnotatedType::Seq(boxed(*t)),
             Term::Range(t) => AnnotatedType::Function(Box::new(AnnotatedType::Int), boxed(*t)),
@@ -299,7 +299,7 @@ impl AnnotationChecker<'_, '_> {
             (Type::Bool, AnnotatedType::Bool) | (Type::Int, AnnotatedType::Int) | (Type::Str, AnnotatedType::Str) => {
                 true
             }
-            (Type::Atom, AnnotatedType::Model) => true,
+            (Type::Atom | Type::Opaque(_), AnnotatedType::Model) => true,
             (Type::Enum(id), AnnotatedType::Str | AnnotatedType::Model) => {
                 self.types.enums[*id].tags.iter().any(|(tag, _)| {
                     let string = matches!(tag, Tag::Str(_));

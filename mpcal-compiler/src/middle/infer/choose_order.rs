@@ -94,7 +94,7 @@ impl ChooseChecker<'_> {
         match t {
             Type::Bool | Type::Int => None,
             Type::Str => Some("strings"),
-            Type::Atom => Some("model values"),
+            Type::Atom | Type::Opaque(_) => Some("model values"),
             Type::Enum(id) => self.tags(*id),
             Type::Optional(id, t) => self.tags(*id).or_else(|| inside(t)),
             Type::Set(t) | Type::Seq(t) => inside(t),

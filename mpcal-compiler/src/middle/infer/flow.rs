@@ -24,6 +24,7 @@ impl Solver {
             (Term::Free, _) => !self.occurs(a, b, 0),
             (_, Term::Free) => !self.occurs(b, a, 0),
             (Term::Bool, Term::Bool) | (Term::Int, Term::Int) => true,
+            (Term::Opaque(x), Term::Opaque(y)) => x == y,
             (Term::Kinds(x), Term::Kinds(y)) => x.iter().all(|(kind, t)| y.get(kind).is_none_or(|u| sub(*t, *u))),
             (Term::Kinds(x), other) => match other.kind().and_then(|kind| x.get(&kind)) {
                 Some(alike) => sub(*alike, b),
@@ -114,6 +115,7 @@ impl Solver {
                 self.link(b, copy);
             }
             (Term::Bool, Term::Bool) | (Term::Int, Term::Int) => {}
+            (Term::Opaque(x), Term::Opaque(y)) if x == y => {}
             (Term::Tags(_), _) | (_, Term::Tags(_)) => self.flow_tags(a, b),
             (Term::Kinds(_), _) | (_, Term::Kinds(_)) => self.flow_into_kinds(a, b),
             (Term::Set(x), Term::Set(y)) | (Term::Seq(x), Term::Seq(y)) | (Term::Range(x), Term::Range(y)) => {
@@ -217,7 +219,7 @@ impl Solver {
             }
             // Rows are shared with other locations, so their components are not widened.
             Term::Record(_) | Term::Tags(_) | Term::Operator(..) => {}
-            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Dynamic => {}
+            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Opaque(_) | Term::Dynamic => {}
         }
     }
 

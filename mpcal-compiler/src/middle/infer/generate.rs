@@ -15,7 +15,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprId, ExprKind, Initial, Literal, MappingMacroId, Model, PathStep, VariableId,
+    Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep, VariableId,
     VariableKind,
 };
 use crate::syntax::ast::RESTART;
@@ -97,6 +97,7 @@ pub(super) struct Generator<'m> {
 /// Returns the inferred types, and the declarations whose types turned out to be recursive.
 pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLocations) -> (Types, DynamicLocations) {
     let mut solver = Solver::default();
+    solver.opaque.extend(model.annotations.opaque.iter().map(|opaque| (opaque.notation, opaque.name)));
     let many = |n: usize, s: &mut Solver| (0..n).map(|_| s.fresh()).collect::<Vec<_>>();
     let variables = many(model.variables.len(), &mut solver);
     let bounds = many(model.bounds.len(), &mut solver);
@@ -207,8 +208,7 @@ impl Generator<'_> {
                 let operator = self.solver.term(Term::Operator(parameters, result));
                 self.solver.require_same(self.constants[n], operator);
             }
-            if let Some(value) = &c.given {
-                let t = self.literal(value);
+            if let Some(t) = self.configured_type(model, ConstantId(n as u32)) {
                 self.solver.flow(self.constants[n], t);
             }
             self.apply_annotation(c.span, self.constants[n]);
@@ -270,24 +270,6 @@ impl Generator<'_> {
             self.solver.require_same(key, *index);
         }
         self.solver.require_same(value, r.read);
-    }
-
-    /// Returns the type of a literal that the TLC configuration assigns to a constant.
-    ///
-    /// A string gets the type of all strings, not an enum of the strings seen, and likewise for a model value. The
-    /// reason is that the Rust program may supply other values for the constant than the configuration does.
-    fn literal(&mut self, value: &Literal) -> TypeId {
-        match value {
-            Literal::Bool(_) => self.solver.term(Term::Bool),
-            Literal::Int(_) => self.solver.term(Term::Int),
-            Literal::Str(_) => self.solver.string(),
-            Literal::Model(_) => self.solver.atom(),
-            Literal::Set(items) => {
-                let items: Vec<_> = items.iter().map(|i| self.literal(i)).collect();
-                let element = self.solver.common_supertype(&items);
-                self.solver.term(Term::Set(element))
-            }
-        }
     }
 
     fn initial(&mut self, model: &Model, variable: VariableId) {

@@ -20,6 +20,7 @@ pub(super) enum ValueKind {
     /// Functions, including sequences and tuples.
     Function,
     Record,
+    Opaque,
 }
 
 /// The alternatives of a union type, such as "an integer or a record". Each is keyed by its category of values, so a
@@ -33,6 +34,7 @@ impl Term {
         match self {
             Term::Bool => Some(ValueKind::Bool),
             Term::Int => Some(ValueKind::Int),
+            Term::Opaque(_) => Some(ValueKind::Opaque),
             Term::Tags(_) => Some(ValueKind::Tags),
             Term::Set(_) => Some(ValueKind::Set),
             Term::Seq(_) | Term::Tuple(_) | Term::Range(_) | Term::Function(..) => Some(ValueKind::Function),

@@ -15,6 +15,7 @@ impl Types {
             Type::Str => "Str".to_owned(),
             // Apalache gives model values an uninterpreted type, which has an upper-case name.
             Type::Atom => "ATOM".to_owned(),
+            Type::Opaque(name) => self.opaque_type(*name).notation.to_string(),
             Type::Kinds(id, _) => format!("${}", self.kinds[*id].name),
             Type::Enum(id) => format!("${}", self.enums[*id].name),
             Type::Optional(id, _) => format!("${}", self.enums[*id].name),

@@ -125,7 +125,8 @@ impl Solver {
                         None => self.widen(*out),
                     },
                     // No other type can be indexed.
-                    Term::Bool | Term::Int | Term::Tags(_) | Term::Set(_) | Term::Operator(..) | Term::Link(_) => {}
+                    Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => {}
+                    Term::Operator(..) | Term::Link(_) => {}
                 }
             }
             Constraint::Field { r, field, out, written } => match self.get(self.indexable_member(*r, true)).clone() {
@@ -134,7 +135,7 @@ impl Solver {
                 Term::Function(_, v) => self.project(*out, v, *written),
                 Term::Dynamic | Term::Kinds(_) => self.widen(*out),
                 // No other type has fields.
-                Term::Bool | Term::Int | Term::Tags(_) | Term::Set(_) => {}
+                Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => {}
                 Term::Seq(_) | Term::Range(_) | Term::Tuple(_) | Term::Operator(..) | Term::Link(_) => {}
             },
             Constraint::Sequence { arguments, result, text, out } => {
@@ -151,9 +152,8 @@ impl Solver {
                     Term::Record(_) => *text,
                     Term::Dynamic | Term::Kinds(_) => self.term(Term::Dynamic),
                     // No other type has a domain.
-                    Term::Bool | Term::Int | Term::Tags(_) | Term::Set(_) | Term::Operator(..) | Term::Link(_) => {
-                        return true;
-                    }
+                    Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => return true,
+                    Term::Operator(..) | Term::Link(_) => return true,
                 };
                 let set = self.term(Term::Set(keys));
                 self.project(*out, set, false);

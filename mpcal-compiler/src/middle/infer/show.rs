@@ -126,6 +126,9 @@ pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Ty
     let (locations, names) = (width(&|r| r.0.chars().count()), width(&|r| r.1.chars().count()));
     let mut out: String =
         rows.iter().map(|(location, name, text)| format!("{location:locations$}  {name:names$}  {text}\n")).collect();
+    for opaque in &types.opaque {
+        let _ = write!(out, "\n{} = Rust type {}", opaque.notation, opaque.rust_text());
+    }
     for record in &types.records {
         for shape in &record.shapes {
             let fields: Vec<_> = shape
@@ -149,7 +152,7 @@ pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Ty
         let all: Vec<_> = e.kinds.iter().map(|(t, _)| types.text(t)).collect();
         let _ = write!(out, "\n${} = {}", e.name, all.join(" | "));
     }
-    if !(types.records.is_empty() && types.enums.is_empty() && types.kinds.is_empty()) {
+    if !(types.opaque.is_empty() && types.records.is_empty() && types.enums.is_empty() && types.kinds.is_empty()) {
         out.push('\n');
     }
     out

@@ -182,6 +182,7 @@ impl<'s> TypeSchemeParser<'s> {
                 Ok(self.solver.term(Term::Seq(element)))
             }
             "" => Err("expected a type".to_owned()),
+            name if let Some(set) = self.solver.opaque.get(name).copied() => Ok(self.solver.term(Term::Opaque(set))),
             // An upper-case name is an uninterpreted type, whose values are model values.
             name if name.len() > 1 && name.chars().all(|c| !c.is_lowercase()) => Ok(self.solver.atom()),
             name if name.chars().next().is_some_and(char::is_uppercase) => Err(format!("there is no type `{name}`")),

@@ -26,6 +26,8 @@ pub(super) enum Term {
     Link(TypeId),
     Bool,
     Int,
+    /// An element of the opaque set with this name.
+    Opaque(Symbol),
     /// A type whose values are strings and model values. It may also allow values of one other type, its payload, as in
     /// "`Nil` or an integer". The index points into [`Solver::tags`].
     Tags(usize),
@@ -131,6 +133,8 @@ pub(super) struct Solver {
     pub(super) terms: Vec<Term>,
     pub(super) rows: Vec<RecordRow>,
     pub(super) tags: Vec<TagRow>,
+    /// The name of each opaque set, keyed by the name of its type in annotations.
+    pub(super) opaque: BTreeMap<Symbol, Symbol>,
     constraints: Vec<Constraint>,
     /// The type variables whose types the user gave in a `@type` annotation. The solver never widens these types.
     pinned: HashSet<TypeId>,
@@ -279,7 +283,7 @@ impl Solver {
             Term::Record(row) => self.rows[self.find_row(*row)].fields.values().copied().collect(),
             Term::Tags(row) => self.tags[self.find_tag_row(*row)].payload.into_iter().collect(),
             Term::Kinds(kinds) => kinds.values().copied().collect(),
-            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Dynamic => vec![],
+            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Opaque(_) | Term::Dynamic => vec![],
         }
     }
 

@@ -90,7 +90,7 @@ fn kind(t: &Type) -> CoarseKind {
     match t {
         Type::Bool => CoarseKind::Bool,
         Type::Int => CoarseKind::Int,
-        Type::Str | Type::Atom | Type::Enum(_) => CoarseKind::Name,
+        Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_) => CoarseKind::Name,
         Type::Optional(_, t) => kind(t),
         Type::Set(_) => CoarseKind::Set,
         Type::Seq(_) | Type::Tuple(_) | Type::Function(..) => CoarseKind::Function,

@@ -5,5 +5,8 @@ mod diff;
 mod frames;
 mod language;
 mod network;
+mod opaque;
+mod opaque_compiler;
+mod opaque_values;
 mod upgrades;
 mod warnings;

@@ -1,0 +1,324 @@
+//! Opaque values: Rust values that a model stores, sends and compares, but never looks into.
+//!
+//! A model declares a set of model values, and a `@rust` annotation binds the elements of that set to a Rust type. The
+//! generated code represents an element as an [`Opaque`]. To the rest of the system it is a model value, whose name is
+//! derived from its encoding. Schemas, migrations and the interpreter therefore need no special case.
+
+mod codec;
+pub(crate) mod name;
+pub mod readable;
+
+use std::cmp::Ordering;
+use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
+use std::ops::Deref;
+use std::sync::{Arc, OnceLock};
+
+pub use bytes::Bytes;
+use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
+
+pub use self::codec::{Codec, MessagePack, Raw};
+pub use self::name::{abbreviating, set_of};
+use self::name::{Encoded, NameVisitor, Parts};
+use crate::{fail, Data, Eval, EvalError, Schema, Str, Value};
+
+/// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
+pub trait OpaqueSet<T>: 'static {
+    /// The name of the model's constant.
+    const NAME: &'static str;
+    /// The encoding of the elements.
+    type Codec: Codec<T>;
+}
+
+/// An element of the set `S`, which holds a Rust value of type `T`.
+///
+/// Generated code defines an alias for each set. Create an element with [`new`](Self::new) or `into`, and read it by
+/// dereferencing. Clones share the value, so cloning copies nothing.
+///
+/// Elements are compared, ordered and hashed by their encoding, so `T` needs none of those traits. An element keeps its
+/// encoding when it is sent or stored. In a human-readable format such as JSON, an element is serialized as its `T`.
+///
+/// # Examples
+///
+/// ```
+/// use mpcal_values::opaque::{Bytes, Opaque, OpaqueSet, Raw};
+///
+/// // This is generated for `\* @rust: Bytes;` above `CONSTANT Values`.
+/// enum ValuesSet {}
+/// impl OpaqueSet<Bytes> for ValuesSet {
+///     const NAME: &'static str = "Values";
+///     type Codec = Raw;
+/// }
+/// type Values = Opaque<Bytes, ValuesSet>;
+///
+/// let value = Values::new(Bytes::from("hello"));
+/// assert_eq!(*value, "hello");
+/// assert_eq!(value.clone().as_ptr(), value.as_ptr());
+/// ```
+pub struct Opaque<T, S>(Arc<Element<T>>, PhantomData<fn() -> S>);
+
+enum Element<T> {
+    /// A model value from the TLC configuration, with a stand-in for its Rust value that is created on first use.
+    Sample(Str, OnceLock<Option<T>>),
+    /// A Rust value with its encoding.
+    Value(Bytes, T),
+}
+
+impl<T, S: OpaqueSet<T>> Opaque<T, S> {
+    /// Creates an element from a Rust value.
+    ///
+    /// # Panics
+    /// Panics if [`try_new`](Self::try_new) fails.
+    #[must_use]
+    pub fn new(value: T) -> Self {
+        Self::try_new(value).unwrap_or_else(|error| panic!("{error}"))
+    }
+
+    /// Creates an element from a Rust value.
+    ///
+    /// The element holds the result of encoding and decoding `value`. Every node thus sees the same value, and a value
+    /// that cannot be read back never reaches a log or a peer.
+    ///
+    /// # Errors
+    /// Fails if `value` cannot be serialized or deserialized, or is nested more than 64 levels deep. Never fails for
+    /// [`Bytes`].
+    pub fn try_new(value: T) -> Eval<Self> {
+        let encoded = S::Codec::encode(value).map_err(|why| Self::invalid(&why))?;
+        Self::decode(S::Codec::FORMAT, encoded)
+    }
+
+    /// Creates the *sample* that stands for the model value `name` of the TLC configuration.
+    ///
+    /// The model checker, the in-memory environment and refinement tests use samples. A sample is equal only to the
+    /// samples of the same name.
+    #[must_use]
+    pub fn sample(name: &str) -> Self {
+        Self(Arc::new(Element::Sample(name.into(), OnceLock::new())), PhantomData)
+    }
+
+    /// Returns the Rust value.
+    ///
+    /// A [sample](Self::sample) has a stand-in: its name for bytes and strings, the number at the end of its name for
+    /// integers, and otherwise a value made of zeros. Returns `None` only for a sample whose type accepts none of these.
+    #[must_use]
+    pub fn try_value(&self) -> Option<&T> {
+        match &*self.0 {
+            Element::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
+            Element::Value(_, value) => Some(value),
+        }
+    }
+
+    /// Returns a cheap value that sorts like this element among model values that are not opaque.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sort_key(&self) -> Value {
+        match &*self.0 {
+            Element::Sample(name, _) => Value::Model(name.clone()),
+            Element::Value(..) => Value::Model(Str::literal(name::PREFIX)),
+        }
+    }
+
+    fn decode(format: Format, encoded: Bytes) -> Eval<Self> {
+        if format != S::Codec::FORMAT {
+            return Err(Self::invalid("the value was encoded from another type"));
+        }
+        let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
+        Ok(Self(Arc::new(Element::Value(encoded, value)), PhantomData))
+    }
+
+    fn checked_sample(name: &str) -> Eval<Self> {
+        // Samples sort before all other elements.
+        match name < name::PREFIX {
+            true => Ok(Self::sample(name)),
+            false => fail(format!("expected an element of {}, found {name:.80}", S::NAME)),
+        }
+    }
+
+    fn invalid(why: &str) -> EvalError {
+        EvalError(format!("invalid element of {}, whose type is `{}`: {why}", S::NAME, std::any::type_name::<T>()))
+    }
+
+    fn parts(payload: &[u8]) -> Parts<'_, &[u8]> {
+        Parts { set: S::NAME, format: S::Codec::FORMAT, payload }
+    }
+}
+
+/// The encoding of an opaque value's contents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Format {
+    /// The bytes themselves.
+    Raw,
+    /// MessagePack, with the names of fields and variants.
+    MessagePack,
+}
+
+impl<T, S> Opaque<T, S> {
+    /// Returns a key that sorts like the element's name as a model value.
+    fn key(&self) -> (bool, &[u8]) {
+        match &*self.0 {
+            Element::Sample(name, _) => (false, name.as_bytes()),
+            Element::Value(encoded, _) => (true, encoded),
+        }
+    }
+}
+
+impl<T, S: OpaqueSet<T>> From<T> for Opaque<T, S> {
+    /// Creates an element like [`Opaque::new`].
+    fn from(value: T) -> Self {
+        Self::new(value)
+    }
+}
+
+impl<T, S: OpaqueSet<T>> Deref for Opaque<T, S> {
+    type Target = T;
+
+    /// Returns the Rust value.
+    ///
+    /// # Panics
+    /// Panics for a sample that has no stand-in; see [`Opaque::try_value`].
+    fn deref(&self) -> &T {
+        self.try_value().unwrap_or_else(|| {
+            panic!("this element of {} is from the model's configuration and has no value; use `try_value`", S::NAME)
+        })
+    }
+}
+
+impl<T, S> Clone for Opaque<T, S> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone(), PhantomData)
+    }
+}
+
+impl<T, S> PartialEq for Opaque<T, S> {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || self.key() == other.key()
+    }
+}
+
+impl<T, S> Eq for Opaque<T, S> {}
+
+impl<T, S> PartialOrd for Opaque<T, S> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl<T, S> Ord for Opaque<T, S> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(&other.key())
+    }
+}
+
+impl<T, S> Hash for Opaque<T, S> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.key().hash(state);
+    }
+}
+
+impl<T: Debug, S> Debug for Opaque<T, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &*self.0 {
+            Element::Sample(name, _) => f.write_str(name),
+            Element::Value(_, value) => value.fmt(f),
+        }
+    }
+}
+
+impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
+    fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
+        match &*self.0 {
+            _ if serializer.is_human_readable() && self.try_value().is_some() => {
+                S::Codec::serialize(&**self, serializer)
+            }
+            Element::Sample(name, _) => name.serialize(serializer),
+            Element::Value(encoded, _) => serializer.serialize_bytes(&Self::parts(encoded).binary()),
+        }
+    }
+}
+
+impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> for Opaque<T, S> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        crate::value::schema::probe::answer_probe::<Self, D>()?;
+        if deserializer.is_human_readable() {
+            return Self::try_new(S::Codec::deserialize(deserializer)?).map_err(de::Error::custom);
+        }
+        let element = deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
+            Encoded::Plain(name) => Self::checked_sample(name),
+            // The set's name is ignored, so that stored values survive a renaming of the constant.
+            Encoded::Opaque(parts) => Self::decode(parts.format, Bytes::copy_from_slice(parts.payload)),
+        }));
+        element?.map_err(de::Error::custom)
+    }
+}
+
+impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
+    fn to_value(&self) -> Value {
+        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &*self.0 {
+            Element::Sample(name, _) => Value::Model(name.clone()),
+            Element::Value(encoded, _) => Value::Model(Self::parts(encoded).name()),
+        })
+    }
+
+    fn from_value(value: &Value) -> Eval<Self> {
+        if let Some(contents) = readable::decode::<T, S::Codec>(value) {
+            return Self::try_new(contents.map_err(|why| Self::invalid(&why))?);
+        }
+        let Value::Model(name) = value else {
+            return fail(format!("expected an element of {}, found {}: {value}", S::NAME, value.kind()));
+        };
+        match Parts::of_name(name).filter(|parts| parts.set == S::NAME) {
+            Some(parts) => Self::decode(parts.format, parts.payload.into()),
+            None => Self::checked_sample(name),
+        }
+    }
+
+    fn schema() -> Option<Schema> {
+        Some(readable::schema())
+    }
+}
+
+/// Calls `visit` on each opaque value inside `value`, with the name of its set. Samples are not visited.
+pub fn for_each(value: &Value, visit: &mut dyn FnMut(&str, &Value)) {
+    match value {
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) => {}
+        Value::Model(_) => set_of(value).into_iter().for_each(|set| visit(set, value)),
+        Value::Set(elements) => elements.iter().for_each(|element| for_each(element, visit)),
+        Value::Seq(items) => items.iter().for_each(|item| for_each(item, visit)),
+        Value::Function(entries) => {
+            for (key, entry) in entries.iter() {
+                for_each(&key, visit);
+                for_each(entry, visit);
+            }
+        }
+    }
+}
+
+/// Implements `Ord` for an `Option`-like enum that may hold an opaque value: `rt::optional_order!(ValuesOrNil, key);`
+///
+/// The derived order would differ from that of the dynamic values, in which a sample may precede or follow a
+/// placeholder. `key` maps the payload to a `Value` that sorts like it.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __optional_order {
+    ($name:ident, $key:path) => {
+        impl Ord for $name {
+            fn cmp(&self, other: &Self) -> ::std::cmp::Ordering {
+                let key = |own: &Self| match own {
+                    Self::Some(value) => $key(value),
+                    placeholder => $crate::Data::to_value(placeholder),
+                };
+                match (self, other) {
+                    (Self::Some(left), Self::Some(right)) => Ord::cmp(left, right),
+                    _ => Ord::cmp(&key(self), &key(other)),
+                }
+            }
+        }
+        impl PartialOrd for $name {
+            fn partial_cmp(&self, other: &Self) -> Option<::std::cmp::Ordering> {
+                Some(Ord::cmp(self, other))
+            }
+        }
+    };
+}

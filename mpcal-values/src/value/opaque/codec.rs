@@ -1,0 +1,156 @@
+//! The encodings of the contents of opaque values.
+//!
+//! Bytes are their own encoding. Every other type is encoded as MessagePack, which is self-describing, unlike the
+//! format around it. A type can therefore use every serde attribute, and can gain a field without a migration.
+
+use std::fmt;
+
+use bytes::Bytes;
+use rmp_serde::config::{DefaultConfig, HumanReadableConfig, StructMapConfig};
+use serde::de::{DeserializeOwned, IgnoredAny, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::Format;
+
+/// The maximum nesting depth of a value, so that untrusted input cannot overflow the stack.
+const MAX_DEPTH: usize = 64;
+
+/// An encoding of the Rust values of type `T`, which is either [`Raw`] or [`MessagePack`].
+pub trait Codec<T> {
+    /// The marker that is stored with each encoded value.
+    const FORMAT: Format;
+
+    /// Encodes a value.
+    ///
+    /// # Errors
+    /// Returns the reason why the value cannot be serialized.
+    fn encode(value: T) -> Result<Bytes, String>;
+
+    /// Decodes a value.
+    ///
+    /// # Errors
+    /// Returns the reason why the bytes are not a `T`.
+    fn decode(encoded: &Bytes) -> Result<T, String>;
+
+    /// Returns a value to stand in for the model value `name`, if the type has one.
+    fn stand_in(name: &str) -> Option<T>;
+
+    /// Serializes a value in a human-readable format.
+    ///
+    /// # Errors
+    /// Fails if the serializer fails.
+    fn serialize<S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error>;
+
+    /// Deserializes a value from a human-readable format.
+    ///
+    /// # Errors
+    /// Fails if the input is not a `T`.
+    fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error>;
+}
+
+/// The encoding of [`Bytes`], which shares their buffer.
+///
+/// In a human-readable format, bytes are a string if they are valid UTF-8, and otherwise a list of numbers.
+#[derive(Debug)]
+pub enum Raw {}
+
+impl Codec<Bytes> for Raw {
+    const FORMAT: Format = Format::Raw;
+
+    fn encode(value: Bytes) -> Result<Bytes, String> {
+        Ok(value)
+    }
+
+    fn decode(encoded: &Bytes) -> Result<Bytes, String> {
+        Ok(encoded.clone())
+    }
+
+    fn stand_in(name: &str) -> Option<Bytes> {
+        Some(Bytes::copy_from_slice(name.as_bytes()))
+    }
+
+    fn serialize<S: Serializer>(value: &Bytes, serializer: S) -> Result<S::Ok, S::Error> {
+        match std::str::from_utf8(value) {
+            Ok(text) => serializer.serialize_str(text),
+            Err(_) => serializer.collect_seq(value.iter()),
+        }
+    }
+
+    fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
+        deserializer.deserialize_any(BytesVisitor)
+    }
+}
+
+struct BytesVisitor;
+
+impl<'de> Visitor<'de> for BytesVisitor {
+    type Value = Bytes;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string or a list of bytes")
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Bytes, E> {
+        Ok(Bytes::copy_from_slice(text.as_bytes()))
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Bytes, E> {
+        Ok(Bytes::copy_from_slice(bytes))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Bytes, A::Error> {
+        std::iter::from_fn(|| items.next_element::<u8>().transpose()).collect()
+    }
+}
+
+/// The encoding of any type that implements serde's traits.
+#[derive(Debug)]
+pub enum MessagePack {}
+
+impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
+    const FORMAT: Format = Format::MessagePack;
+
+    fn encode(value: T) -> Result<Bytes, String> {
+        rmp_serde::to_vec_named(&value).map(Bytes::from).map_err(|error| error.to_string())
+    }
+
+    fn decode(encoded: &Bytes) -> Result<T, String> {
+        check_depth(encoded).and_then(|()| rmp_serde::from_slice(encoded)).map_err(|error| error.to_string())
+    }
+
+    fn stand_in(name: &str) -> Option<T> {
+        let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..].parse().unwrap_or(0);
+        // A `u128` is encoded as 16 bytes, like a UUID.
+        let candidates = [rmp_serde::to_vec(name), rmp_serde::to_vec(&number), rmp_serde::to_vec(&u128::from(number))];
+        let named = candidates.into_iter().flatten().find_map(|bytes| rmp_serde::from_slice(&bytes).ok());
+        named.or_else(|| postcard::from_bytes(&[0; 256]).ok())
+    }
+
+    fn serialize<S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
+        value.serialize(serializer)
+    }
+
+    fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+        T::deserialize(deserializer)
+    }
+}
+
+/// Fails if `encoded` is nested too deeply. The decoder counts the levels of enums only when it skips them.
+fn check_depth(encoded: &[u8]) -> Result<(), rmp_serde::decode::Error> {
+    let mut skipping = rmp_serde::Deserializer::from_read_ref(encoded);
+    skipping.set_max_depth(MAX_DEPTH + 1);
+    IgnoredAny::deserialize(&mut skipping).map(drop)
+}
+
+/// Returns a serializer that writes a value's human-readable form to `out`, as MessagePack.
+pub(super) fn readable_serializer(
+    out: &mut Vec<u8>,
+) -> rmp_serde::Serializer<&mut Vec<u8>, HumanReadableConfig<StructMapConfig<DefaultConfig>>> {
+    rmp_serde::Serializer::new(out).with_struct_map().with_human_readable()
+}
+
+/// Decodes the output of a [`readable_serializer`].
+pub(super) fn decode_readable<T, C: Codec<T>>(encoded: &[u8]) -> Result<T, String> {
+    let mut deserializer = rmp_serde::Deserializer::from_read_ref(encoded).with_human_readable();
+    check_depth(encoded).and_then(|()| C::deserialize(&mut deserializer)).map_err(|error| error.to_string())
+}
