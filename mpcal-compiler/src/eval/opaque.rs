@@ -36,7 +36,7 @@ impl Program {
         program
     }
 
-    /// Returns a program for simulations. In its predicates, each opaque set also has the values that occur in the state.
+    /// Returns a program for simulations. In its predicates, each opaque set also has the values in the state.
     #[must_use]
     pub fn with_observed_opaque_values(&self) -> Self {
         let mut program = self.for_real_values();

@@ -122,8 +122,8 @@ impl Type {
     }
 
     /// Classifies this type's values into one of seven kinds, numbered from 0: boolean, integer, string or model value,
-    /// set, function (including sequences and tuples), record, and opaque value. Returns `None` for a union or the dynamic
-    /// type, which can mix kinds.
+    /// set, function (including sequences and tuples), record, and opaque value. Returns `None` for a union or the
+    /// dynamic type, which can mix kinds.
     fn rank(&self) -> Option<u8> {
         match self {
             Type::Bool => Some(0),

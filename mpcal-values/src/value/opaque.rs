@@ -100,7 +100,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// Returns the Rust value.
     ///
     /// A [sample](Self::sample) has a stand-in: its name for bytes and strings, the number at the end of its name for
-    /// integers, and otherwise a value made of zeros. Returns `None` only for a sample whose type accepts none of these.
+    /// integers, and otherwise a value made of zeros. Returns `None` only if the type accepts none of these.
     #[must_use]
     pub fn try_value(&self) -> Option<&T> {
         match &*self.0 {

@@ -146,7 +146,7 @@ fn samples(constant: &Constant, earlier: &[OpaqueType]) -> Result<Vec<Symbol>, D
     Ok(samples)
 }
 
-/// Reports each operator that the configuration replaces by an element of an opaque set. Production has no value for it.
+/// Reports each operator that the configuration replaces by an element of an opaque set, which production lacks.
 fn reject_named_samples(model: &Model, opaque: &[OpaqueType], out: &mut Diagnostics) {
     for (set, operator) in opaque.iter().flat_map(|set| model.operators.iter().map(move |operator| (set, operator))) {
         if operator.body.any(&mut |e| matches!(e.kind, ExprKind::ModelValue(name) if set.samples.contains(&name))) {

@@ -1,4 +1,4 @@
-//! The names of generated records and enums, which are taken from the declarations that hold them and from their contents.
+//! The names of generated records and enums, which are taken from declarations and from their contents.
 
 use std::collections::BTreeMap;
 

@@ -17,8 +17,8 @@ thread_local! {
     static IS_ENABLED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs `convert`, during which [`Data::schema`](crate::Data::schema) and [`Data::to_value`](crate::Data::to_value) give
-/// the human-readable form of opaque values.
+/// Runs `convert`, during which [`Data::schema`](crate::Data::schema) and [`Data::to_value`](crate::Data::to_value)
+/// give the human-readable form of opaque values.
 pub fn with<R>(convert: impl FnOnce() -> R) -> R {
     while_set(&IS_ENABLED, convert)
 }
