@@ -92,6 +92,7 @@ pub struct Config {
     pub(crate) may_extend: bool,
     untyped: bool,
     unoptimized: bool,
+    deployment: bool,
     pub(crate) deny: Vec<String>,
     no_multiple_writes: bool,
     in_macro: bool,
@@ -159,6 +160,12 @@ impl Config {
     /// baseline against which to compare optimized code.
     pub fn unoptimized(&mut self, on: bool) -> &mut Self {
         self.unoptimized = on;
+        self
+    }
+
+    /// Generates `deployment()`, the wiring of the model's nodes, even if the model has no `import` and no `@durable`.
+    pub fn deployment(&mut self, on: bool) -> &mut Self {
+        self.deployment = on;
         self
     }
 
@@ -232,7 +239,7 @@ impl Config {
             }
         };
         let reader = |module: &str| self.read_module(module, path.parent(), inputs);
-        Ok(Compilation::with_reader(model, &reader, self.options(configuration)))
+        Ok(Compilation::with_reader(model, &reader, self.options(configuration)).with_deployment(self.deployment))
     }
 
     /// Starts a compilation of a model whose source text is already in memory. The TLA+ modules that the model uses are
@@ -244,7 +251,8 @@ impl Config {
         inputs: &Inputs,
     ) -> Result<Compilation, Error> {
         let options = self.options(self.named_configuration(inputs)?);
-        Ok(Compilation::with_reader(model, &|module| self.read_module(module, directory, inputs), options))
+        let reader = |module: &str| self.read_module(module, directory, inputs);
+        Ok(Compilation::with_reader(model, &reader, options).with_deployment(self.deployment))
     }
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.

@@ -107,6 +107,8 @@ pub struct Options {
 #[derive(Debug)]
 pub struct Compilation {
     options: Options,
+    /// `true` if the Rust module has a deployment even if the model does not imply one.
+    deployment: bool,
     sources: Sources,
     parsed: QueryResult<ParsedModel>,
     names: OnceLock<Names>,
@@ -207,6 +209,7 @@ impl Compilation {
             origins: OnceLock::new(),
             checkable: OnceLock::new(),
             rust: OnceLock::new(),
+            deployment: false,
         }
     }
 
@@ -439,6 +442,12 @@ impl Compilation {
         Some(Trees { model: checkable.model, normal: checkable.normal })
     }
 
+    /// Makes the generated Rust module contain `deployment()` even if the model has no `import` and no `@durable`.
+    #[must_use]
+    pub fn with_deployment(self, deployment: bool) -> Self {
+        Self { deployment, rust: OnceLock::new(), ..self }
+    }
+
     /// Returns the source code of the generated Rust module.
     #[must_use]
     pub fn rust(&self) -> Option<&str> {
@@ -450,8 +459,8 @@ impl Compilation {
             crate::front::configuration::configure(&mut written.model, self.configuration()?);
             let declared_count = self.files()?.0.block.archetypes.len();
             let hash = crate::middle::fingerprint::model_hash(&written.model, &written.normal, typed, declared_count);
-            let rust =
-                crate::back::rust::emit(&self.sources, model, normal, types, hash, self.options.unoptimized, out)?;
+            let flags = crate::back::rust::Flags { unoptimized: self.options.unoptimized, deployment: self.deployment };
+            let rust = crate::back::rust::emit(&self.sources, model, normal, types, hash, flags, out)?;
             let is_reported = self.typed.get().is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
             if self.options.deny.iter().any(|code| code == "untyped") && !is_reported {
                 let block = self.files()?.0.block.name.span;

@@ -5,6 +5,7 @@
 //! * [`Section`]: the transaction handle of the critical section that is being attempted.
 //! * [`DurableCell`]: the trait through which the state of a custom resource survives a crash.
 //! * [`Node`]: a group of archetypes that run on tokio until they finish or are stopped.
+//! * [`deploy`]: nodes and clusters whose resources are generated from the model.
 //! * [`resource`]: built-in resources, such as mailboxes, timers and durable variables.
 //! * [`standard`]: the marker traits and resources of the standard mapping macros.
 //! * [`wal`]: the write-ahead log that makes resources durable.
@@ -30,6 +31,7 @@ pub mod generated;
 mod base;
 pub mod compat;
 pub mod conformance;
+pub mod deploy;
 mod exec;
 pub mod host;
 #[cfg(feature = "logging")]

@@ -8,7 +8,8 @@
 //! * a marker trait for each mapping macro;
 //! * for each archetype, a struct with one method per critical section, its `State` and its `Label`;
 //! * the model's environment: the global variables, a resource for each mapping macro over each variable, and a
-//!   function that spawns all processes.
+//!   function that spawns all processes;
+//! * for a model that is deployed, `deployment()` and the wiring of each archetype instance to its resources.
 //!
 //! The generated code is a synchronous transition function: a step accesses the archetype's state directly and its
 //! resources through a section handle. Mapping macros are not expanded into the steps, because resources take their
@@ -26,6 +27,7 @@ mod compat;
 mod constants;
 mod defaults;
 mod definite_assignment;
+mod deployment;
 mod docs;
 mod dynamic_values;
 mod entries;
@@ -70,22 +72,31 @@ use crate::middle::infer::Types;
 pub(crate) use dynamic_values::find_dynamic_value;
 pub(crate) use layouts::Layouts;
 
+/// The choices that change the generated module, but not its behaviour.
+#[derive(Clone, Copy)]
+pub(crate) struct Flags {
+    /// `true` to disable the optimizations that only make the module faster or shorter.
+    pub(crate) unoptimized: bool,
+    /// `true` to generate `deployment()` even if the model has no `import` and no `@durable`.
+    pub(crate) deployment: bool,
+}
+
 /// Returns the source of the Rust module for a model, or `None` if `out` contains errors afterwards.
 ///
 /// Constructs that cannot be compiled to Rust are reported to `out`. `hash` becomes the module's `MODEL_HASH`.
-/// `unoptimized` disables the optimizations that only make the module faster or shorter.
 pub(crate) fn emit(
     source: &Sources,
     model: &Model,
     normal: &Normal,
     types: &Types,
     hash: u64,
-    unoptimized: bool,
+    Flags { unoptimized, deployment }: Flags,
     out: &mut Diagnostics,
 ) -> Option<String> {
     let cx = Emitter { unoptimized, ..Emitter::new(source, model, normal, types) };
     let archetypes: Vec<_> = (0..model.archetypes.len()).map(|n| cx.archetype(n)).collect();
     let environment = cx.environment();
+    let deployment = (deployment || deployment::is_implied(model)).then(|| cx.deployment());
     let constants = cx.constants();
     let opaque = cx.opaque_types();
     cx.reject_enumerated_opaque_sets();
@@ -124,6 +135,7 @@ pub(crate) fn emit(
             #(#markers)*
             #(#archetypes)*
             #environment
+            #deployment
         }
         #[allow(unused_imports)]
         pub use model::*;

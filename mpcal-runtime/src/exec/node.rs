@@ -1,8 +1,8 @@
 //! The node: a group of archetypes that run together, with supervision and graceful shutdown.
 
 #[cfg(feature = "config")]
-mod config;
-mod process;
+pub(crate) mod config;
+pub(crate) mod process;
 
 #[cfg(feature = "config")]
 pub use self::config::{ConfigError, NodeConfig};
@@ -231,7 +231,7 @@ impl Node {
         Ok(self.drive(Driver::of(Stepper::durable(archetype, wal, name)?)))
     }
 
-    fn drive<A: Archetype>(&mut self, mut driver: Driver<A>) -> FinalState<A::State> {
+    pub(crate) fn drive<A: Archetype>(&mut self, mut driver: Driver<A>) -> FinalState<A::State> {
         let (stop, ended) = (self.stop.clone(), FinalState(Arc::default()));
         if stop.is_stopped() {
             let error = driver.stopped_error();
@@ -254,7 +254,7 @@ impl Node {
     /// Spawns `task`, which runs an archetype, on this node. The future is boxed so that tokio's generic spawning code
     /// is compiled once, instead of once for each archetype type.
     fn start(&mut self, task: Pin<Box<dyn Future<Output = Result<Counters, Error>> + Send>>) {
-        self.tasks.spawn(host::task(task));
+        self.tasks.spawn(host::task(task.in_current_span()));
     }
 
     /// Starts the archetype that `make` creates, and replaces it with a new one whenever it fails.
@@ -383,8 +383,12 @@ impl Node {
     pub async fn run(&mut self) -> Result<Counters, Error> {
         let signal = process::shutdown_signal();
         process::notify_ready();
-        self.ready.drain(..).for_each(|callback| callback());
+        self.call_ready_callbacks();
         self.run_until(signal).await
+    }
+
+    pub(crate) fn call_ready_callbacks(&mut self) {
+        self.ready.drain(..).for_each(|callback| callback());
     }
 
     /// Waits for the archetypes and shuts down like [`run`](Self::run), but stops the node when `signal` completes.

@@ -25,6 +25,7 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::durable::{DurableCell, DurableHandle};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
+use crate::txn::wait_list::{Awaits, WatchSet};
 use crate::value::{Data, Seq, Value};
 use crate::wal::Wal;
 
@@ -85,6 +86,14 @@ impl<T: Data> Durable<T> {
     /// Returns the last committed value, for use outside critical sections. The value may not be on disk yet.
     pub fn load(&self) -> T {
         self.0.state()
+    }
+
+    /// Waits until the variable's version differs from `seen`, and returns the new version.
+    pub(crate) async fn changed(&self, seen: u64) -> u64 {
+        let (header, mut watched) = (&self.0.cell().header, WatchSet::default());
+        watched.add(header, seen, Awaits::Change);
+        drop(watched.sleep(&Arc::default()).await);
+        header.version()
     }
 }
 

@@ -3,6 +3,7 @@
 //! The input is an implementation of [`MappingMacro`]. The output is a [`Resource`], the type-erased form that a
 //! generated archetype stores.
 
+pub(crate) mod erased;
 mod recorder;
 
 pub use self::recorder::{record_accesses, Access, AccessRecorder};

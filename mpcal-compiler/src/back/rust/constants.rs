@@ -218,7 +218,7 @@ impl<'m> Emitter<'m> {
     }
 
     /// Generates an expression of type `ty` for a literal from the TLC configuration.
-    fn literal(&self, value: &Literal, ty: &Type) -> TokenStream {
+    pub(super) fn literal(&self, value: &Literal, ty: &Type) -> TokenStream {
         let untyped = *ty == Type::Value;
         let (tokens, own) = match value {
             Literal::Bool(b) => (quote!(#b), Type::Bool),

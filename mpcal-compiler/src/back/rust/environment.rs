@@ -345,7 +345,7 @@ impl Emitter<'_> {
 
     /// Returns the type of the entire variable `m.variable`. For an access such as `network[i]`, this is the type of
     /// `network`, not of one entry.
-    fn whole_type(&self, m: &MappingUse) -> Type {
+    pub(super) fn whole_type(&self, m: &MappingUse) -> Type {
         if m.global || m.types.indices.is_empty() && m.mapping.is_none() {
             return self.types.variables[m.variable.index()].clone();
         }
@@ -463,7 +463,7 @@ impl Emitter<'_> {
 
     /// Generates the argument that `process` passes for one parameter of its archetype: a resource for a `ref`
     /// parameter, and otherwise a value. Returns `None` if the parameter is a `ref` for which no type was inferred.
-    fn process_argument(
+    pub(super) fn process_argument(
         &self,
         (n, process): (usize, &Process),
         parameter: VariableId,
@@ -529,7 +529,7 @@ impl Emitter<'_> {
 
     /// Looks up the types that were inferred for passing `variable` to the `ref` parameter `parameter`. `mapping` is
     /// the mapping macro that applies to the variable, if any.
-    fn find_mapping_use(
+    pub(super) fn find_mapping_use(
         &self,
         mapping: Option<MappingMacroId>,
         variable: VariableId,

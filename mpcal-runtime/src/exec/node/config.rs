@@ -123,8 +123,8 @@ struct Mailbox<K> {
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-struct Settings {
-    delivery: Option<Delivery>,
+pub(crate) struct Settings {
+    pub(crate) delivery: Option<Delivery>,
     inbox_capacity: Option<usize>,
     outbox_capacity: Option<usize>,
     max_messages: Option<usize>,
@@ -154,13 +154,13 @@ struct TlsFiles {
 }
 
 /// A configuration file's path and text, for locating errors and resolving relative paths.
-struct ConfigSource<'t> {
-    file: &'t Path,
-    text: &'t str,
+pub(crate) struct ConfigSource<'t> {
+    pub(crate) file: &'t Path,
+    pub(crate) text: &'t str,
 }
 
 impl ConfigSource<'_> {
-    fn error(&self, span: Option<Range<usize>>, message: impl Into<String>) -> ConfigError {
+    pub(crate) fn error(&self, span: Option<Range<usize>>, message: impl Into<String>) -> ConfigError {
         let at = span.map(|span| self.text.get(..span.start).unwrap_or(self.text));
         let line = at.map_or(0, |before| before.matches('\n').count() + 1);
         let column = at.map_or(0, |before| before.rsplit('\n').next().unwrap_or_default().chars().count() + 1);
@@ -168,7 +168,7 @@ impl ConfigSource<'_> {
     }
 
     /// Resolves `path` relative to the configuration file's directory.
-    fn path(&self, path: &Path) -> PathBuf {
+    pub(crate) fn path(&self, path: &Path) -> PathBuf {
         self.file.parent().unwrap_or(Path::new("")).join(path)
     }
 }
@@ -310,7 +310,7 @@ impl<K: Data> NodeConfig<K> {
 }
 
 impl Settings {
-    fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
+    pub(crate) fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
         let default = MailboxConfig::default();
         let default = if self.allow_wire_5 { default.allow_wire_5() } else { default };
         let secret = match self.secret_file {

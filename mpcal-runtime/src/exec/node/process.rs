@@ -5,7 +5,7 @@ use std::future::{pending, Future};
 /// Returns a future that completes on Ctrl-C or `SIGTERM`.
 ///
 /// On Unix the handlers are installed by this call, so from then on neither signal kills the process.
-pub(super) fn shutdown_signal() -> impl Future<Output = ()> {
+pub(crate) fn shutdown_signal() -> impl Future<Output = ()> {
     let (interrupted, terminated) = (interrupted(), terminated());
     async {
         tokio::select! {
@@ -53,7 +53,7 @@ async fn terminated() {
 }
 
 /// Reports to the service manager that the node is ready, with systemd's `sd_notify` protocol.
-pub(super) fn notify_ready() {
+pub(crate) fn notify_ready() {
     tracing::info!("ready");
     #[cfg(unix)]
     if let Some(path) = std::env::var_os("NOTIFY_SOCKET") {
@@ -69,5 +69,30 @@ pub(super) fn notify_ready() {
         if let Err(error) = sent {
             tracing::warn!(%error, ?path, "cannot report readiness to `NOTIFY_SOCKET`");
         }
+    }
+}
+
+/// The `SIGHUP` signals that the process receives. While this exists, the signal does not kill the process.
+#[cfg(feature = "deploy")]
+pub(crate) struct Hangups(#[cfg(unix)] Option<tokio::signal::unix::Signal>);
+
+#[cfg(feature = "deploy")]
+impl Hangups {
+    pub(crate) fn new() -> Self {
+        Self(
+            #[cfg(unix)]
+            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()).ok(),
+        )
+    }
+
+    /// Waits for the next signal. Never completes on a system that has no such signal.
+    pub(crate) async fn next(&mut self) {
+        #[cfg(unix)]
+        if let Some(signal) = &mut self.0 {
+            if signal.recv().await.is_some() {
+                return;
+            }
+        }
+        pending().await
     }
 }

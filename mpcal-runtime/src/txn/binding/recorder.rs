@@ -57,7 +57,7 @@ pub(super) fn boxed<T: MappingMacro>(
         };
     match RECORDERS.with_borrow_mut(|slot| intercept(slot, resource)) {
         Ok(recorder) => Box::new(recorder),
-        Err(resource) => Box::new(resource),
+        Err(resource) => super::erased::boxed(resource),
     }
 }
 

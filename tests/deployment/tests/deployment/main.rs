@@ -1,5 +1,6 @@
 //! Tests of the path from a model to a running cluster.
 
+mod cluster_file;
 mod constants;
 mod diff;
 mod frames;
@@ -10,3 +11,4 @@ mod opaque_compiler;
 mod opaque_values;
 mod upgrades;
 mod warnings;
+mod wiring;

@@ -1,0 +1,432 @@
+//! Code generation for a model's deployment: the wiring of its archetype instances to resources on the nodes of a
+//! cluster.
+//!
+//! In: the instances, their mapping macros and the `@durable` marks. Out: `deployment()`, a handle type for each process
+//! declaration, and an `impl` of the runtime's `Wiring` that describes each parameter of each process. The runtime opens
+//! the resources. Plain processes model the environment, and are left out.
+//!
+//! The types that this module defines get their names after all others, so a deployment renames nothing.
+
+mod api;
+mod uses;
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use proc_macro2::{Ident, Literal, TokenStream};
+use quote::quote;
+
+use self::uses::Access;
+use super::code::{Code, GlobalAccess, Scope};
+use super::constants::{ConstantField, ProductionMethods};
+use super::expression::{rust, Rust, TemplatePart};
+use super::name_allocator::NameSet;
+use super::names::{ident, pascal, snake};
+use super::Emitter;
+use crate::ir::normal::Step;
+use crate::ir::resolved::{Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId};
+use crate::ir::types::Type;
+use crate::middle::infer::{MappingUse, RefType};
+
+/// Returns `true` if `model` imports a standard mapping macro or marks something as durable.
+pub(super) fn is_implied(model: &Model) -> bool {
+    model.mapping_macros.iter().any(|mapping| mapping.standard.is_some())
+        || model.variables.iter().any(|variable| variable.is_durable)
+        || model.archetypes.iter().any(|archetype| archetype.is_durable)
+}
+
+/// A process declaration that instantiates an archetype.
+struct Instance<'m> {
+    /// The position of the declaration in the model.
+    position: usize,
+    process: &'m Process,
+    id_type: &'m Type,
+    /// The scope of the process's arguments and fixed indices.
+    scope: Scope,
+    slots: Vec<Slot<'m>>,
+    /// The name of the handle type.
+    handle: Ident,
+    /// The name of the `serve_` method.
+    serve: String,
+}
+
+/// A `ref` parameter of an instance.
+struct Slot<'m> {
+    parameter: VariableId,
+    argument: &'m Argument,
+    /// The global variable that the process passes, or `None` if it passes an expression.
+    global: Option<VariableId>,
+    mapping: Option<MappingMacroId>,
+    standard: Option<Standard>,
+    types: &'m RefType,
+    usage: &'m MappingUse,
+    accesses: Vec<Access<'m>>,
+    /// The calls that declare the distinct entries that the process uses, or `None` if an index is not fixed.
+    keys: Option<Vec<TokenStream>>,
+    /// The `NAME` of the `bind_NAME` method.
+    binding: String,
+}
+
+impl Instance<'_> {
+    /// Returns the parameters that a client handle pairs: the only `Requests` and the only `Replies`.
+    fn client(&self) -> Option<(&Slot<'_>, &Slot<'_>)> {
+        let only = |standard| {
+            let mut all = self.slots.iter().filter(move |slot| slot.standard == Some(standard));
+            all.next().filter(|_| all.next().is_none())
+        };
+        only(Standard::Requests).zip(only(Standard::Replies))
+    }
+}
+
+impl Slot<'_> {
+    /// Returns `true` if the process uses only the index `self`, so that its resource needs no index.
+    fn accepts_unindexed(&self, instance: &Instance<'_>) -> bool {
+        let is_own = |access: &Access<'_>| access.indices.iter().all(|index| matches!(index.kind, ExprKind::SelfId));
+        // The runtime's `OwnIndex` is implemented for these types.
+        matches!(instance.id_type, Type::Int | Type::Str | Type::Atom | Type::Value)
+            && self.types.indices == [instance.id_type.clone()]
+            && self.accesses.iter().all(is_own)
+    }
+
+    /// Returns the delivery of the link that the parameter is mapped via, or `None` if it is not a link.
+    fn delivery(&self) -> Option<TokenStream> {
+        match self.standard? {
+            Standard::ReliableLink | Standard::BoundedLink => Some(quote!(rt::wiring::Delivery::Reliable)),
+            Standard::LossyLink | Standard::ReorderingLink => Some(quote!(rt::wiring::Delivery::Relaxed)),
+            Standard::DurableLink => Some(quote!(rt::wiring::Delivery::Durable)),
+            Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
+            Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
+            Standard::Requests | Standard::Replies | Standard::Call => None,
+        }
+    }
+
+    /// Returns `true` if the process changes the variable, by a write or by a mapping macro's read.
+    fn is_written(&self) -> bool {
+        let mut is_written = self.accesses.iter().any(|access| access.is_write);
+        for step in &self.usage.read {
+            step.each(&mut |step| is_written |= matches!(step, Step::AssignMapped { .. }));
+        }
+        is_written
+    }
+}
+
+impl Emitter<'_> {
+    /// Generates the deployment, or nothing if the model has no processes.
+    pub(super) fn deployment(&self) -> TokenStream {
+        let Some(last) = self.names.archetypes.last().filter(|_| !self.model.processes.is_empty()) else {
+            return quote!();
+        };
+        let (mut types, mut methods) = (last.taken.clone(), NameSet::of(&[&["serve_process"]]));
+        let name = ident(&types.take("Deployment", "Builder"));
+        let processes = self.model.processes.iter().enumerate().filter(|(_, process)| self.is_instance(process));
+        let mut instances: Vec<_> = processes.map(|(n, p)| self.instance(n, p, &mut types, &mut methods)).collect();
+        self.name_bindings(&mut instances);
+
+        let deployment = self.deployment_type(&name, &instances);
+        let handles = instances.iter().map(|instance| self.handle_type(instance));
+        let slots = instances.iter().flat_map(|instance| &instance.slots);
+        let custom = slots.filter(|slot| slot.standard.is_none()).filter_map(|slot| slot.mapping);
+        let markers: BTreeSet<_> = custom.map(|id| self.marker_name(id)).collect();
+        let wires = instances.iter().map(|instance| self.wire(instance, &instances));
+        let (model, constants) = (&*self.model.name, self.constant_sources());
+        let ProductionMethods { check, identity, .. } = self.production_methods();
+        quote! {
+            #deployment
+            #(#handles)*
+            #(impl<I: rt::Data, R: rt::Data, W: rt::Data> self::#markers for rt::wiring::Erased<I, R, W> {})*
+            impl rt::wiring::Wiring for Variables {
+                const NAME: &'static str = #model;
+
+                #constants
+
+                fn identify(constants: &Constants) -> rt::Eval<rt::Identity> {
+                    constants.#check().map(|()| constants.#identity())
+                }
+
+                fn wire(&self, constants: &::std::sync::Arc<Constants>, node: &mut rt::wiring::NodeWiring<'_>) -> rt::deploy::Result<()> {
+                    #(#wires)*
+                    Ok(())
+                }
+            }
+        }
+    }
+
+    /// Returns `false` for a plain process, whose implicit archetype has the place of the process's name.
+    fn is_instance(&self, process: &Process) -> bool {
+        let archetype = &self.model.archetypes[process.archetype.index()];
+        let is_inside = process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
+        !matches!(process.selves, Initial::None) && !(archetype.name == process.name && is_inside)
+    }
+
+    fn instance<'m>(
+        &'m self,
+        position: usize,
+        process: &'m Process,
+        types: &mut NameSet,
+        methods: &mut NameSet,
+    ) -> Instance<'m> {
+        let (id, id_type) = (&self.temporaries.id, &self.types.selves[process.archetype.index()]);
+        let mut scope = Scope {
+            self_id: Some((rust!(#id), id_type.clone())),
+            globals: GlobalAccess::Fields,
+            ..Scope::of_constants(rust!(constants))
+        };
+        let parameters = &self.model.archetypes[process.archetype.index()].parameters;
+        let mut fixed = Vec::new();
+        for variable in uses::fixed_variables(self.model, self.normal, process.archetype) {
+            let argument = parameters.iter().position(|p| *p == variable).map(|at| &process.arguments[at]);
+            let value = match (argument, &self.model.variable(variable).initial) {
+                (Some(Argument::Value(e)), _) => e,
+                (None, Initial::Value(e)) if uses::is_fixed(e, &fixed) => e,
+                _ => continue,
+            };
+            if !self.is_slot(variable) {
+                let t = &self.types.variables[variable.index()];
+                let code = Code::owned(self.owned(value, t, &scope), t.clone());
+                scope.names.insert(variable, code);
+                fixed.push(variable);
+            }
+        }
+        let slot = |((parameter, argument), mapping): ((&VariableId, &'m Argument), &Option<MappingMacroId>)| {
+            let global = if let Argument::Ref(global, ..) = argument { Some(*global) } else { None };
+            let mut slot = Slot {
+                parameter: *parameter,
+                argument,
+                global,
+                mapping: *mapping,
+                standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
+                types: self.types.refs.get(parameter)?,
+                usage: self.find_mapping_use(*mapping, global.unwrap_or(*parameter), *parameter, global.is_some())?,
+                accesses: uses::accesses(self.model, self.normal, process.archetype, *parameter),
+                keys: None,
+                binding: String::new(),
+            };
+            slot.keys = self.keys(&slot, &fixed, &scope);
+            Some(slot)
+        };
+        let slots = parameters.iter().zip(&process.arguments).zip(&process.mappings).filter_map(slot).collect();
+        let handle = ident(&types.take(&format!("{}Handle", pascal(&process.name)), ""));
+        let serve = methods.take(&format!("serve_{}", snake(&process.name)), "_instance");
+        Instance { position, process, id_type, scope, slots, handle, serve }
+    }
+
+    /// Generates a call for each distinct entry that a process uses. Returns `None` unless all indices are fixed.
+    ///
+    /// A standard resource is identified by all its indices, and an entry of a variable by the first. Of a link, only
+    /// the inboxes that the process reads matter.
+    fn keys(&self, slot: &Slot<'_>, fixed: &[VariableId], scope: &Scope) -> Option<Vec<TokenStream>> {
+        let types = &slot.types.indices[..];
+        let types = if slot.standard.is_some() && !types.is_empty() { types } else { types.get(..1)? };
+        let (mut keys, mut seen) = (Vec::new(), HashSet::new());
+        for access in slot.accesses.iter().filter(|access| !access.is_write || slot.delivery().is_none()) {
+            let indices: Vec<_> = access.indices.iter().zip(types).collect();
+            if indices.len() != types.len() || !indices.iter().all(|(index, _)| uses::is_fixed(index, fixed)) {
+                return None;
+            }
+            let parts: Vec<_> = indices.iter().map(|(index, t)| self.owned(index, t, scope)).collect();
+            let (owned, borrowed) = match &indices[..] {
+                [(index, t)] => (parts[0].clone(), self.by_ref(index, t, scope)),
+                _ => (rust!((#(#parts),*)), rust!(&(#(#parts),*))),
+            };
+            let key = if owned.fails() { quote!(.try_at(|| Ok(#owned))) } else { quote!(.at(#borrowed)) };
+            if seen.insert(key.to_string()) {
+                keys.push(key);
+            }
+        }
+        Some(keys)
+    }
+
+    /// Names each binding after its parameter. If the parameters of one name differ in their variables or types, each
+    /// gets the name of its process as a prefix.
+    fn name_bindings(&self, instances: &mut [Instance<'_>]) {
+        let name_of = |slot: &Slot<'_>| snake(&self.model.variable(slot.parameter).name);
+        let mut signatures: HashMap<String, HashSet<_>> = HashMap::new();
+        for instance in instances.iter() {
+            for slot in &instance.slots {
+                let (spelling, id) = (self.model.variable(slot.parameter).name, self.rust_type(instance.id_type));
+                let signature =
+                    (spelling, slot.global, id.to_string(), self.resource_bounds(instance, slot).to_string());
+                signatures.entry(name_of(slot)).or_default().insert(signature);
+            }
+        }
+        let names: Vec<_> = signatures.keys().map(String::as_str).collect();
+        let mut taken = NameSet::of(&[&names]);
+        for instance in instances {
+            for slot in &mut instance.slots {
+                let name = name_of(slot);
+                let prefixed = format!("{}_{name}", snake(&instance.process.name));
+                slot.binding = if signatures[&name].len() == 1 { name } else { taken.take(&prefixed, "") };
+            }
+        }
+    }
+
+    /// Generates the methods of `Wiring` that create `Constants` from those that production uses.
+    fn constant_sources(&self) -> TokenStream {
+        let (fields, constructor) = (self.production_fields(), self.production_methods().constructor);
+        let given = fields
+            .iter()
+            .map(|field| Some(self.literal(field.constant.given.as_ref()?, &self.types.constants[field.id.index()])));
+        let checked = match given.collect::<Option<Vec<_>>>() {
+            Some(values) => quote!(Some(Constants::#constructor(#(#values),*))),
+            None => quote!(None),
+        };
+        let values = fields.iter().map(|ConstantField { constant, name: field, .. }| {
+            let (name, read) = (&*constant.name, if constant.arity == 0 { quote!(value) } else { quote!(operator) });
+            quote!(source.#read(#name, base.map(|base| &base.#field))?)
+        });
+        quote! {
+            fn checked() -> Option<Constants> {
+                #checked
+            }
+
+            fn constants(source: &mut impl rt::wiring::ConstantSource, base: Option<&Constants>) -> rt::deploy::Result<Constants> {
+                Ok(Constants::#constructor(#(#values),*))
+            }
+        }
+    }
+
+    /// Generates the wiring of all processes of one declaration.
+    fn wire(&self, instance: &Instance<'_>, all: &[Instance<'_>]) -> TokenStream {
+        let Instance { position, process, id_type, scope, .. } = instance;
+        let (id, name) = (&self.temporaries.id, &*process.name);
+        let declared = &self.model.archetypes[process.archetype.index()];
+        let values = declared.parameters.iter().zip(&process.arguments).filter(|(p, _)| self.is_value(**p));
+        let values = values.filter_map(|(parameter, argument)| {
+            Some((*parameter, self.process_argument((*position, process), *parameter, argument, None, scope)?))
+        });
+        // Replies come last, because they use the client handle of the requests.
+        let mut slots: Vec<_> = instance.slots.iter().collect();
+        slots.sort_by_key(|slot| slot.standard == Some(Standard::Replies));
+        let resources = slots.into_iter().map(|slot| (slot.parameter, self.resource(instance, slot, all)));
+        let fields = resources.chain(values).map(|(parameter, value)| (self.resource_name(parameter), value));
+        let fields: Vec<_> = fields.map(|(field, value)| quote!(#field: #value)).collect();
+
+        let names = &self.names.archetypes[process.archetype.index()];
+        let (archetype, parameters) = (ident(&names.name), ident(&names.parameters));
+        let own_id = if id_type.is_copy() { quote!(#id) } else { quote!(#id.clone()) };
+        let (bind, new) = match fields.is_empty() {
+            true => (quote!(), quote!(#archetype::new(#own_id, constants)?)),
+            false => (
+                quote!(let parameters = #parameters { #(#fields),* };),
+                quote!(#archetype::new(#own_id, constants, parameters)?),
+            ),
+        };
+        let durable = declared.locals.iter().map(|local| self.model.variable(*local)).filter(|local| local.is_durable);
+        let durable = durable.map(|local| (&*local.name, self.name(&local.name)));
+        let durable: Vec<_> =
+            durable.map(|(text, field)| quote!(.local(&process, #text, |state| &mut state.#field)?)).collect();
+        let spawn = match (declared.is_durable, durable.is_empty()) {
+            (true, _) => quote!(process.spawn_durable(#new)?;),
+            (false, true) => quote!(process.spawn(#new);),
+            (false, false) => quote! {
+                let archetype = rt::wiring::DurableLocals::new(#new) #(#durable)*;
+                process.spawn(archetype);
+            },
+        };
+        let body = quote!(if let Some(mut process) = node.process(#name, &#id) { #bind #spawn });
+        let constants = Scope::of_constants(rust!(constants));
+        match &process.selves {
+            Initial::Element(e) => {
+                let set = self.by_ref(e, &Type::Set(Box::new((*id_type).clone())), &constants);
+                quote!(for #id in (#set).iter().cloned() { #body })
+            }
+            Initial::Value(e) => {
+                let (t, value) = (self.rust_type(id_type), self.owned(e, id_type, &constants));
+                quote!(let #id: #t = #value; #body)
+            }
+            Initial::None => quote!(),
+        }
+    }
+
+    /// Generates the expression that describes a parameter to the runtime, and evaluates to its resource.
+    fn resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> Rust {
+        let (name, binding) = (&*self.model.variable(slot.parameter).name, &slot.binding);
+        let bound_as = (binding != name).then(|| quote!(.bound_as(#binding)));
+        let over = slot.global.map(|global| &*self.model.variable(global).name).map(|global| quote!(.over(#global)));
+        let keys =
+            slot.keys.as_deref().map(|keys| if keys.is_empty() { quote!(.nowhere()) } else { quote!(#(#keys)*) });
+        let written = (slot.standard.is_none() && slot.is_written()).then(|| quote!(.written()));
+        let default = self.default_resource(instance, slot, all);
+        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #written.#default?), true)
+    }
+
+    /// Generates the method call that chooses the default resource of a parameter.
+    fn default_resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
+        let Instance { position, process, scope, .. } = instance;
+        let initial = self.initial_variable(instance, slot);
+        let in_memory =
+            || self.process_argument((*position, process), slot.parameter, slot.argument, slot.mapping, scope);
+        let Some(standard) = slot.standard else {
+            if let Some(mapping) = slot.mapping {
+                let (mapping, in_memory) = (&*self.model.mapping_macros[mapping.index()].name, in_memory());
+                return quote!(custom(#mapping, #in_memory));
+            }
+            let is_durable = slot.global.is_some_and(|global| self.model.variable(global).is_durable);
+            let (entry, arity) =
+                (self.rust_type(&slot.usage.stored), Literal::usize_unsuffixed(slot.types.indices.len()));
+            return match (slot.types.indices.is_empty(), is_durable) {
+                (true, false) => quote!(variable(#initial)),
+                (true, true) => quote!(durable_variable(#initial)),
+                (false, false) => quote!(entries::<#entry, _>(#initial, #arity)),
+                (false, true) => quote!(durable_entries::<#entry, _>(#initial, #arity)),
+            };
+        };
+        match (standard, instance.client()) {
+            (Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink, _)
+            | (Standard::LossyLink | Standard::ReorderingLink, _) => {
+                let (types, delivery) = (self.link_of(slot, all).0, slot.delivery());
+                quote!(link::<#types>(#delivery, #initial))
+            }
+            (Standard::Broadcast | Standard::LossyBroadcast, _) => {
+                let (types, delivery) = self.link_of(slot, all);
+                quote!(broadcast::<#types>(#delivery))
+            }
+            (Standard::Timer | Standard::Timeout, _) => quote!(timer(#initial)),
+            (Standard::FailureDetector, _) => quote!(failure_detector(#initial)),
+            (Standard::Lease, _) => quote!(lease(#initial)),
+            (Standard::LeaseGrant, _) => quote!(lease_grant(#initial)),
+            (Standard::Crash, _) => quote!(crash()),
+            (Standard::Requests, None) => quote!(requests()),
+            (Standard::Replies, None) => quote!(replies()),
+            (Standard::Requests, Some((_, Slot { types, binding, .. }))) => {
+                let reply = self.rust_type(&types.write);
+                quote!(requests_with::<#reply>(#binding))
+            }
+            (Standard::Replies, Some((Slot { types, binding, parameter, .. }, _))) => {
+                let (request, name) = (self.rust_type(&types.read), &*self.model.variable(*parameter).name);
+                quote!(replies_to::<#request>(#name, #binding))
+            }
+            (Standard::Call, _) => {
+                let (is_durable, in_memory) =
+                    (self.model.archetypes[process.archetype.index()].is_durable, in_memory());
+                quote!(call(#is_durable, #in_memory))
+            }
+        }
+    }
+
+    /// Returns the index and message types and the delivery of the link over the variable of `slot`. All parameters over
+    /// one variable share the mailboxes, so the first link among them decides.
+    fn link_of(&self, slot: &Slot<'_>, all: &[Instance<'_>]) -> (TokenStream, TokenStream) {
+        let slots = all.iter().flat_map(|instance| &instance.slots);
+        let mut links = slots.filter(|other| other.usage.variable == slot.usage.variable);
+        if let Some((link, delivery)) = links.find_map(|link| Some((link, link.delivery()?))) {
+            let (index, message) = (self.index_type(&link.types.indices), self.rust_type(&link.types.read));
+            return (quote!(#index, #message), delivery);
+        }
+        let delivery = if slot.standard == Some(Standard::Broadcast) { quote!(Reliable) } else { quote!(Relaxed) };
+        (quote!(rt::Value, rt::Value), quote!(rt::wiring::Delivery::#delivery))
+    }
+
+    /// Generates a reference to the field of `Variables` that has the initial value of the parameter's variable.
+    fn initial_variable(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
+        if let Some(global) = slot.global {
+            let field = self.name(&self.model.variable(global).name);
+            return quote!(&self.#field);
+        }
+        let (field, id) =
+            (ident(&self.names.own_variables[&(instance.position, slot.parameter)]), &self.temporaries.id);
+        match instance.process.selves {
+            Initial::Element(_) => quote!(&self.#field.of(&#id)?),
+            Initial::Value(_) | Initial::None => quote!(&self.#field),
+        }
+    }
+}

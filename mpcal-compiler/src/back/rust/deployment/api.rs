@@ -1,0 +1,174 @@
+//! Code generation for the part of a deployment that the user's program calls: `deployment()`, its typed methods, and
+//! the handle type of each process declaration.
+
+use std::collections::HashSet;
+
+use proc_macro2::{Ident, TokenStream};
+use quote::{format_ident, quote};
+
+use super::{Instance, Slot};
+use crate::back::rust::names::ident;
+use crate::back::rust::Emitter;
+use crate::ir::resolved::Standard;
+use crate::ir::types::Type;
+
+impl Emitter<'_> {
+    /// Generates `deployment()` and its result, the type `name`.
+    pub(super) fn deployment_type(&self, name: &Ident, instances: &[Instance<'_>]) -> TokenStream {
+        let mut seen = HashSet::new();
+        let slots = instances.iter().flat_map(|instance| instance.slots.iter().map(move |slot| (instance, slot)));
+        let slots: Vec<_> = slots.filter(|(_, slot)| seen.insert(&slot.binding)).collect();
+        let binds = slots.iter().map(|(instance, slot)| self.bind_method(instance, slot));
+        let calls = slots.iter().filter(|(_, slot)| slot.standard == Some(Standard::Call));
+        let calls = calls.map(|(_, slot)| self.call_method(slot));
+        let serves = instances.iter().map(|instance| serve_method(instance));
+        let doc = format!(" The nodes of `{}`, with the bindings and services that the program adds.", self.model.name);
+        quote! {
+            /// Returns the definition of the model's nodes. Add the bindings that the model leaves open, and call `main`.
+            pub fn deployment() -> #name {
+                #name(rt::deploy::Deployment::default())
+            }
+
+            #[doc = #doc]
+            #[derive(Clone)]
+            pub struct #name(rt::deploy::Deployment<Variables>);
+            rt::wiring::deployment!(#name);
+            impl #name {
+                #(#binds)*
+                #(#calls)*
+                #(#serves)*
+            }
+        }
+    }
+
+    /// Generates the trait bounds on the resource that the program may supply for `slot`.
+    pub(super) fn resource_bounds(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
+        let (index, read) = (self.index_type(&slot.types.indices), self.rust_type(&slot.types.read));
+        let write = self.rust_type(&slot.types.write);
+        let marker = slot.mapping.map_or(quote!(rt::PlainVariable), |id| {
+            let name = self.marker_name(id);
+            quote!(#name)
+        });
+        match slot.accepts_unindexed(instance) {
+            true => quote!(#marker<Index: rt::wiring::OwnIndex<#index>, Read = #read, Write = #write>),
+            false => quote!(#marker<Index = #index, Read = #read, Write = #write>),
+        }
+    }
+
+    fn bind_method(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
+        let (method, binding) = (format_ident!("bind_{}", slot.binding), &slot.binding);
+        let (id, bounds) = (self.rust_type(instance.id_type), self.resource_bounds(instance, slot));
+        let parameter = self.model.variable(slot.parameter).name;
+        let mut doc = match (slot.mapping.map(|id| self.model.mapping_macros[id.index()].name), slot.standard) {
+            (None, _) => format!(" Replaces the storage of the plain variable `{parameter}`."),
+            (Some(mapping), Some(_)) => format!(" Replaces the standard resource of `{parameter}`, a `{mapping}`."),
+            (Some(mapping), None) => {
+                format!(" Supplies the resource of `{parameter}`, which is mapped via `{mapping}`.")
+            }
+        };
+        let mut bind = quote!(bind);
+        if slot.accepts_unindexed(instance) {
+            doc.push_str(" It needs no index, as only `self` is used.");
+            bind = quote!(bind_own);
+        }
+        quote! {
+            #[doc = #doc]
+            #[must_use]
+            pub fn #method<T: #bounds>(
+                self,
+                make: impl Fn(&rt::deploy::BindContext<Constants, #id>) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+            ) -> Self {
+                Self(self.0.#bind(#binding, make))
+            }
+        }
+    }
+
+    fn call_method(&self, slot: &Slot<'_>) -> TokenStream {
+        let (method, binding) = (format_ident!("call_{}", slot.binding), &slot.binding);
+        let result = match &slot.types.read {
+            Type::Record(id) => self.types.records[*id].fields.iter().find(|(name, _)| &***name == "value"),
+            _ => None,
+        };
+        let result = self.rust_type(result.map_or(&Type::Value, |(_, result)| result));
+        let argument = self.rust_type(&slot.types.write);
+        let doc =
+            format!(" Supplies the service that a write to `{}` calls.", self.model.variable(slot.parameter).name);
+        quote! {
+            #[doc = #doc]
+            #[must_use]
+            pub fn #method<T: rt::deploy::Task<#result>>(self, call: impl Fn(#argument) -> T + Send + Sync + 'static) -> Self {
+                Self(self.0.call(#binding, call))
+            }
+        }
+    }
+
+    /// Generates the handle type of a process declaration.
+    pub(super) fn handle_type(&self, instance: &Instance<'_>) -> TokenStream {
+        let (name, process) = (&instance.handle, &*instance.process.name);
+        let id = self.rust_type(instance.id_type);
+        let doc = self.origin(&format!("A handle to a running process `{process}`"), instance.process.span);
+        let methods: Vec<_> = instance.slots.iter().filter_map(|slot| self.accessor(instance, slot)).collect();
+        let methods = (!methods.is_empty()).then(|| quote!(impl #name { #(#methods)* }));
+        quote! {
+            #[doc = #doc]
+            #[derive(Clone)]
+            pub struct #name(rt::deploy::Process<Constants, #id>);
+            rt::wiring::handle!(#name, #process, #id);
+            #methods
+        }
+    }
+
+    /// Generates the method that returns the handle of a parameter's default resource, if that has one.
+    fn accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
+        let name = &*self.model.variable(slot.parameter).name;
+        let (read, write) = (self.rust_type(&slot.types.read), self.rust_type(&slot.types.write));
+        let (doc, handle) = match (slot.mapping, slot.standard, instance.client()) {
+            (None, ..) => {
+                let (part, stored) = match slot.keys.as_deref().filter(|_| slot.types.indices.len() == 1) {
+                    Some([_]) => ("the process's entry of ", self.rust_type(&slot.usage.stored)),
+                    Some(_) => return None,
+                    None if self.is_slot(slot.usage.variable) => {
+                        let whole = self.rust_type(&self.whole_type(slot.usage));
+                        ("", quote!(rt::Slot<#whole>))
+                    }
+                    None => ("", self.rust_type(&self.whole_type(slot.usage))),
+                };
+                (format!(" Returns {part}the variable `{name}`."), quote!(rt::deploy::Variable<#stored>))
+            }
+            (_, Some(Standard::Requests), Some((_, replies))) => {
+                let (reply, partner) =
+                    (self.rust_type(&replies.types.write), self.model.variable(replies.parameter).name);
+                let doc = format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
+                (doc, quote!(rt::wiring::ClientHandle<#read, #reply>))
+            }
+            (_, Some(Standard::Requests), None) => {
+                (format!(" Returns the sender of `{name}`."), quote!(rt::wiring::InputSender<#read>))
+            }
+            (_, Some(Standard::Replies), None) => {
+                (format!(" Returns the receiver of `{name}`."), quote!(rt::wiring::OutputReceiver<#write>))
+            }
+            _ => return None,
+        };
+        let method = self.resource_name(slot.parameter);
+        let doc = format!("{doc} Fails if the program has replaced the resource.");
+        Some(quote! {
+            #[doc = #doc]
+            pub fn #method(&self) -> rt::deploy::Result<#handle> {
+                self.0.handle(#name)
+            }
+        })
+    }
+}
+
+fn serve_method(instance: &Instance<'_>) -> TokenStream {
+    let (method, handle) = (ident(&instance.serve), &instance.handle);
+    let doc =
+        format!(" Runs `service` as a task beside each process `{}`. An error stops the node.", instance.process.name);
+    quote! {
+        #[doc = #doc]
+        #[must_use]
+        pub fn #method<T: rt::deploy::Task<()>>(self, service: impl Fn(#handle) -> T + Send + Sync + 'static) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+}

@@ -1,0 +1,403 @@
+//! Nodes and clusters whose resources are generated from the model.
+//!
+//! A model that imports standard mapping macros or has `@durable` annotations generates a function `deployment()`. Its
+//! result dereferences to a [`Deployment`], and has a typed method for each binding that the program may supply:
+//!
+//! ```ignore
+//! fn main() -> std::process::ExitCode {
+//!     model::deployment()
+//!         .bind_holding(|process| Ok(Work::new(process.id())))
+//!         .call_scanner(|payload| async move { Ok(scan(payload).await?) })
+//!         .serve_client(|client| async move { serve_http(client.requests()?).await })
+//!         .main()
+//! }
+//! ```
+//!
+//! | To | Use |
+//! | --- | --- |
+//! | run a program with a command line and a cluster file | `Deployment::main`, with the Cargo feature `deploy` |
+//! | describe a cluster in Rust | [`Deployment::loopback`], [`Cluster`] |
+//! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`] |
+//! | run a node in the simulator | [`Deployment::run_node`] |
+//! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
+
+mod cluster;
+mod error;
+#[cfg(feature = "deploy")]
+mod json;
+mod node;
+mod plan;
+#[cfg(feature = "deploy")]
+mod program;
+mod running;
+#[doc(hidden)]
+pub mod wiring;
+
+use std::future::Future;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tracing::Instrument;
+
+pub use self::cluster::{Cluster, NodeSpec, ResourceSettings, Settings};
+pub use self::error::{BoxError, Error, Result};
+pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
+use self::node::{NodeCore, NodeResources, HEARTBEATS};
+use self::plan::Plan;
+use self::running::Tasks;
+pub use self::running::{RunningCluster, RunningNode};
+pub use self::wiring::Variable;
+use self::wiring::{
+    Binder, Bindings, Console, ConstantSource, Erased, Mode, NodeWiring, OwnIndex, ServiceFactory, Start, Wiring,
+};
+use crate::base::identity::Identity;
+use crate::exec::node::Node;
+use crate::host::{self, Boxed, Channels, Listener};
+use crate::resource::Monitor;
+use crate::txn::mapping::MappingMacro;
+use crate::value::Data;
+
+/// The future of a program's service or call. It is implemented for every suitable `async` block.
+pub trait Task<T>: Future<Output = Result<T, BoxError>> + Send + 'static {}
+
+impl<T, F: Future<Output = Result<T, BoxError>> + Send + 'static> Task<T> for F {}
+
+type Hook<C> = dyn Fn(&NodeHandle<C>) -> Result<(), BoxError> + Send + Sync;
+
+/// A function that returns the tasks of one service on a node.
+type Service<C> = dyn Fn(&NodeHandle<C>) -> Vec<Boxed<Result<(), BoxError>>> + Send + Sync;
+
+/// The definition of a model's nodes: the generated wiring of the model `M`, and the program's bindings and services.
+///
+/// The same definition runs all nodes in one program, one node of a cluster, or nodes in the simulator.
+pub struct Deployment<M: Wiring> {
+    /// The constants that replace those of the model's configuration.
+    constants: Option<Arc<M::Constants>>,
+    bindings: Bindings,
+    hooks: Vec<Arc<Hook<M::Constants>>>,
+    /// The services, each with the name of the process declaration that it serves, or `None` if it serves the node.
+    services: Vec<(Option<&'static str>, Arc<Service<M::Constants>>)>,
+}
+
+impl<M: Wiring> Clone for Deployment<M> {
+    fn clone(&self) -> Self {
+        Self {
+            constants: self.constants.clone(),
+            bindings: self.bindings.clone(),
+            hooks: self.hooks.clone(),
+            services: self.services.clone(),
+        }
+    }
+}
+
+impl<M: Wiring> Default for Deployment<M> {
+    fn default() -> Self {
+        Self { constants: None, bindings: Bindings::default(), hooks: Vec::new(), services: Vec::new() }
+    }
+}
+
+// The generated type has a documented and typed method for each of these.
+#[doc(hidden)]
+impl<M: Wiring> Deployment<M> {
+    #[must_use]
+    pub fn constants(self, constants: M::Constants) -> Self {
+        Self { constants: Some(Arc::new(constants)), ..self }
+    }
+
+    #[must_use]
+    pub fn in_memory(mut self) -> Self {
+        self.bindings.is_in_memory = true;
+        self
+    }
+
+    #[must_use]
+    pub fn prepare(
+        mut self,
+        prepare: impl Fn(&NodeHandle<M::Constants>) -> Result<(), BoxError> + Send + Sync + 'static,
+    ) -> Self {
+        self.hooks.push(Arc::new(prepare));
+        self
+    }
+
+    #[must_use]
+    pub fn serve<T: Task<()>>(
+        mut self,
+        service: impl Fn(NodeHandle<M::Constants>) -> T + Send + Sync + 'static,
+    ) -> Self {
+        self.services.push((None, Arc::new(move |node| vec![Box::pin(service(node.clone()))])));
+        self
+    }
+
+    #[must_use]
+    pub fn serve_process<H: ProcessHandle<Constants = M::Constants>, T: Task<()>>(
+        mut self,
+        service: impl Fn(H) -> T + Send + Sync + 'static,
+    ) -> Self {
+        let tasks = move |node: &NodeHandle<M::Constants>| {
+            node.processes().into_iter().map(|process| Box::pin(service(process)) as Boxed<_>).collect()
+        };
+        self.services.push((Some(H::NAME), Arc::new(tasks)));
+        self
+    }
+
+    #[must_use]
+    pub fn bind<I: Data, R: MappingMacro>(
+        self,
+        binding: &'static str,
+        make: impl Fn(&BindContext<M::Constants, I>) -> Result<R, BoxError> + Send + Sync + 'static,
+    ) -> Self {
+        self.bind_erased(binding, move |context| make(context).map(Erased::new))
+    }
+
+    #[must_use]
+    pub fn bind_own<I: Data, R: MappingMacro<Index: OwnIndex<I>>>(
+        self,
+        binding: &'static str,
+        make: impl Fn(&BindContext<M::Constants, I>) -> Result<R, BoxError> + Send + Sync + 'static,
+    ) -> Self {
+        self.bind_erased(binding, move |context| Ok(OwnIndex::erase(context.id(), make(context)?)))
+    }
+
+    fn bind_erased<Id: Data, I: Data, R: Data, W: Data>(
+        mut self,
+        binding: &'static str,
+        make: impl Fn(&BindContext<M::Constants, Id>) -> Result<Erased<I, R, W>, BoxError> + Send + Sync + 'static,
+    ) -> Self {
+        let binder: Binder<I, R, W> = Box::new(move |core, target| {
+            let context = BindContext { process: Process::new(core, target.process), target: target.clone() };
+            make(&context).map_err(|error| Error::of_user(&error))
+        });
+        self.bindings.binders.insert(binding, Arc::new(binder));
+        self
+    }
+
+    #[must_use]
+    pub fn call<A: Data, V: Data, T: Task<V>>(
+        mut self,
+        binding: &'static str,
+        call: impl Fn(A) -> T + Send + Sync + 'static,
+    ) -> Self {
+        let factory: ServiceFactory<A> = wiring::service_factory(call);
+        self.bindings.services.insert(binding, Arc::new(factory));
+        self
+    }
+}
+
+/// A source that gives no constant a value of its own.
+struct NoConstants;
+
+impl ConstantSource for NoConstants {
+    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+        base.cloned().ok_or_else(|| {
+            let help = "give every constant one in the model's `.cfg` file, in a cluster file or with `.constants(…)`";
+            Error::new(format!("the constant `{name}` has no value: {help}"))
+        })
+    }
+}
+
+impl<M: Wiring> Deployment<M> {
+    /// Describes a cluster on 127.0.0.1 with one node for each process. Processes that share a variable share a node.
+    ///
+    /// The nodes have consecutive ports from `base_port`, in the order of the model's processes. With a `base_port` of
+    /// 0, [`start_all`](Self::start_all) chooses free ports. A node is named after its first process, as in `server-1`,
+    /// or after the declaration alone if it runs all of its instances.
+    ///
+    /// # Errors
+    /// Fails if a constant has no value, or if an `ASSUME` of the model does not hold.
+    pub fn loopback(&self, base_port: u16) -> Result<Cluster<M::Constants>> {
+        let constants =
+            self.constants.clone().map_or_else(|| self.read_constants(&mut NoConstants).map(Arc::new), Ok)?;
+        let (plan, _) = self.survey(&constants)?;
+        Ok(Cluster::new(constants, plan.loopback(base_port)?))
+    }
+
+    /// Starts the node `name` of `cluster`. It recovers from its log, and reconnects to its peers as they come up.
+    ///
+    /// # Errors
+    /// Fails if a binding is missing, if `cluster` does not fit the model, or if a resource cannot be opened.
+    pub async fn start(&self, cluster: &Cluster<M::Constants>, name: &str) -> Result<RunningNode<M::Constants>> {
+        self.start_with(cluster, name, None).await
+    }
+
+    /// Starts all nodes of `cluster` in this program. They communicate over TCP, as they would across machines.
+    ///
+    /// # Errors
+    /// Fails if any node fails to [start](Self::start).
+    pub async fn start_all(&self, cluster: &Cluster<M::Constants>) -> Result<RunningCluster<M::Constants>> {
+        self.start_all_with(cluster, None).await
+    }
+
+    /// Returns a future that starts the node `name` and runs it until it fails or is [stopped](NodeHandle::stop).
+    ///
+    /// The node stays up after its archetypes have ended, so that its last messages are delivered. It reaches its
+    /// environment only through [`host`], and installs no signal handler, so the future can run in the simulator.
+    pub fn run_node(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        name: &str,
+    ) -> impl Future<Output = Result<()>> + Send + use<M> {
+        let (deployment, cluster, name) = (self.clone(), cluster.clone(), name.to_owned());
+        async move {
+            let mut node = deployment.start(&cluster, &name).await?;
+            node.join().await?;
+            node.wait_for_stop().await?;
+            node.shut_down().await.map(drop)
+        }
+    }
+
+    fn read_constants(&self, source: &mut impl ConstantSource) -> Result<M::Constants> {
+        match &self.constants {
+            Some(constants) => M::constants(source, Some(constants)),
+            None => M::constants(source, M::checked().as_ref()),
+        }
+    }
+
+    /// Checks the model's assumptions, and finds out what each process needs.
+    fn survey(&self, constants: &Arc<M::Constants>) -> Result<(Plan, Identity)> {
+        let identity = M::identify(constants).map_err(|error| Error::from(error).about("invalid constants"))?;
+        let mut plan = Plan::default();
+        M::new(constants)?.wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
+        if plan.processes.is_empty() {
+            return Err(Error::new(format!("`{}` has no instance of an archetype to run", M::NAME)));
+        }
+        Ok((plan, identity))
+    }
+
+    /// Checks everything that can be checked before a node starts.
+    fn check(&self, cluster: &Cluster<M::Constants>) -> Result<(Arc<Plan>, Identity)> {
+        let (plan, identity) = self.survey(&cluster.constants)?;
+        plan.check_bindings()?;
+        let placement = plan.place(&cluster.nodes, &cluster.settings)?;
+        let absent: Vec<_> = (0..placement.len()).filter(|process| placement[*process].is_none()).collect();
+        if !absent.is_empty() {
+            let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
+            tracing::warn!("no node of the cluster runs {absent}");
+        }
+        Ok((Arc::new(plan), identity))
+    }
+
+    async fn start_with(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        name: &str,
+        console: Option<&Console>,
+    ) -> Result<RunningNode<M::Constants>> {
+        let index = cluster.position(name)?;
+        let checked = self.check(cluster)?;
+        if let Some(node) = cluster.nodes.iter().find(|node| node.address.port() == 0) {
+            return Err(Error::new(format!("the node `{}` has port 0, which only `start_all` can replace", node.name)));
+        }
+        let listener = listen(&cluster.nodes[index], &cluster.settings).await?;
+        self.open(cluster, index, &checked, listener, console)
+    }
+
+    async fn start_all_with(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        console: Option<&Console>,
+    ) -> Result<RunningCluster<M::Constants>> {
+        let checked = self.check(cluster)?;
+        let (mut cluster, mut listeners) = (cluster.clone(), Vec::new());
+        for node in &mut cluster.nodes {
+            let listener = listen(node, &cluster.settings).await?;
+            if node.address.port() == 0 {
+                node.address = listener.local_addr()?.into();
+            }
+            listeners.push(listener);
+        }
+        let open = |(index, listener)| {
+            let opened = self.open(&cluster, index, &checked, listener, console);
+            opened.map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))
+        };
+        let nodes = listeners.into_iter().enumerate().map(open).collect::<Result<_>>()?;
+        Ok(RunningCluster { cluster, nodes })
+    }
+
+    /// Opens the resources of the node at `index`, and starts its archetypes and services.
+    fn open(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        index: usize,
+        (plan, identity): &(Arc<Plan>, Identity),
+        listener: Listener,
+        console: Option<&Console>,
+    ) -> Result<RunningNode<M::Constants>> {
+        let name = &cluster.nodes[index].name;
+        let span = tracing::info_span!("node", name = %name);
+        let _entered = span.enter();
+        let (address, hash) = (&cluster.nodes[index].address, identity.model);
+        tracing::info!(%address, model = M::NAME, hash = %format_args!("{hash:#018x}"), "starting");
+        let (mut node, channels) = (Node::new(), Channels::new(listener));
+        if let Some(open) = &cluster.step_logs {
+            node.record(&open(name)?);
+        }
+        let _monitor = Monitor::serve(channels.listener(HEARTBEATS), cluster.settings.failure_detector);
+        let core = Arc::new(NodeCore {
+            cluster: cluster.erased(),
+            index,
+            plan: plan.clone(),
+            placement: plan.place(&cluster.nodes, &cluster.settings)?,
+            model: M::NAME,
+            identity: *identity,
+            stop: node.stop_handle(),
+            resources: NodeResources::new(channels).into(),
+        });
+        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), _monitor };
+        let handle = NodeHandle::new(&core);
+        self.hooks.iter().try_for_each(|hook| hook(&handle)).map_err(|error| Error::of_user(&error))?;
+
+        // A service of the whole node may serve any process, so it leaves nothing to the console.
+        let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
+        let mut spawns = Vec::new();
+        let start = Start { core: &core, spawns: &mut spawns, console: console.zip(served.as_deref()) };
+        M::new(&cluster.constants)?
+            .wire(&cluster.constants, &mut NodeWiring::new(Mode::Start(start), &self.bindings))?;
+        // No archetype takes a step before every resource of the node is open.
+        spawns.into_iter().for_each(|spawn| spawn(&mut tasks.node));
+        if let Some(wal) = &core.resources.lock().wal {
+            tasks.node.stop_with(wal);
+            let unclaimed = wal.unclaimed();
+            if !unclaimed.is_empty() {
+                tracing::warn!("the log holds values that no process of this node uses: {}", error::list(unclaimed));
+            }
+        }
+        for task in self.services.iter().flat_map(|(_, service)| service(&handle)) {
+            let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
+            tasks.services.spawn(host::task(task.in_current_span()));
+        }
+        Ok(RunningNode::new(tasks))
+    }
+}
+
+/// Binds the port of `node`.
+async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
+    let (name, address) = (&node.name, node.listen_address());
+    let listener = bind(address).await.map_err(|error| {
+        let help = match error.kind() {
+            io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
+            _ => "choose another port",
+        };
+        Error::new(format!("the node `{name}` cannot listen on {address}: {error}; {help}"))
+    })?;
+    let is_protected = settings.mailboxes.secret.is_some();
+    #[cfg(feature = "tls")]
+    let is_protected = is_protected || settings.mailboxes.tls.is_some();
+    if !is_protected && !address.ip().is_loopback() {
+        tracing::warn!("`{name}` listens on {address} without a secret or TLS, so anyone can send it messages");
+    }
+    Ok(listener)
+}
+
+/// Binds `address`. Waits briefly if it is in use, because a node that was just dropped releases it in the background.
+async fn bind(address: SocketAddr) -> io::Result<Listener> {
+    for _ in 0..20 {
+        match Listener::bind(address).await {
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => host::sleep(Duration::from_millis(10)).await,
+            bound => return bound,
+        }
+    }
+    Listener::bind(address).await
+}

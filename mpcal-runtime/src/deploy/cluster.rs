@@ -1,0 +1,246 @@
+//! The description of a cluster: its constants, its nodes and the settings of its resources.
+
+#[cfg(feature = "deploy")]
+pub(super) mod file;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::error::{list, Error, Result};
+use crate::host::Address;
+use crate::resource::{FailureDetectorConfig, MailboxConfig};
+use crate::step_log::StepLog;
+use crate::value::{Data, Value};
+use crate::wal::WalConfig;
+
+/// The description of a cluster that runs a model whose constants have the type `C`. All nodes use the same one.
+///
+/// [`Deployment::loopback`](super::Deployment::loopback) lays out a cluster on this machine, and `Deployment::load`
+/// reads one from a cluster file.
+pub struct Cluster<C: ?Sized> {
+    /// The values of the model's constants.
+    pub constants: Arc<C>,
+    /// The nodes.
+    pub nodes: Vec<NodeSpec>,
+    /// The settings that all nodes share.
+    pub settings: Settings,
+    pub(super) step_logs: Option<Arc<StepLogs>>,
+}
+
+type StepLogs = dyn Fn(&str) -> io::Result<StepLog> + Send + Sync;
+
+/// A cluster whose type of constants is erased, so that most of a deployment is compiled once for all models.
+pub(super) type AnyCluster = Cluster<dyn Any + Send + Sync>;
+
+/// The description of one node, which is one operating-system process with one port.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct NodeSpec {
+    /// The node's name, which consists of ASCII letters, digits, `-`, `_` and `.`. The node's log is `NAME.wal`.
+    pub name: String,
+    /// The address at which peers reach the node. A host name is resolved for each connection.
+    pub address: Address,
+    /// The address on which the node listens. By default, this is `address` if that has an IP address or the host
+    /// `localhost`, and otherwise the port of `address` on all IPv4 interfaces.
+    pub listen: Option<SocketAddr>,
+    /// The ids of the processes that the node runs. A string also selects the model value of that name, the id that
+    /// prints as the string, or else all instances of the process declaration of that name.
+    pub processes: Vec<Value>,
+    /// The node's data directory, if it differs from the [cluster's](Settings::data).
+    pub data: Option<PathBuf>,
+    /// The address on which `main` serves Prometheus metrics.
+    pub metrics: Option<SocketAddr>,
+    /// The program's own settings, which it reads with [`NodeHandle::setting`](super::NodeHandle::setting).
+    pub settings: BTreeMap<String, String>,
+}
+
+/// The settings that all nodes of a cluster share.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The directory of the nodes' write-ahead logs, which is created when a node needs it. Default: `data`.
+    pub data: PathBuf,
+    /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
+    pub drain: Duration,
+    /// `true` if a node talks to peers that run another version of the model, during a rolling upgrade. Default: `false`.
+    pub accept_other_versions: bool,
+    /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
+    pub mailboxes: MailboxConfig,
+    /// The settings of the write-ahead logs.
+    pub log: WalConfig,
+    /// The settings of heartbeats.
+    pub failure_detector: FailureDetectorConfig,
+    /// The settings of single resources. A key is the name of a parameter or variable, or the `NAME` of a
+    /// `bind_NAME` method. Links and leases are configured by variable only, because all their ends must agree.
+    pub resources: BTreeMap<String, ResourceSettings>,
+}
+
+/// The settings of one resource. A field that is `None` has its default.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ResourceSettings {
+    /// The duration of a timer or lease. Default: 1 s for a timer, and 2 s for a lease.
+    pub duration: Option<Duration>,
+    /// The upper limit of a random time that is added to a timer's duration whenever it starts. Default: 0.
+    pub jitter: Option<Duration>,
+    /// The percentage by which one node's clock may run faster than another's during a lease. Default: 10.
+    pub drift_percent: Option<u32>,
+    /// The time after which a call is given up. Default: 10 s.
+    pub timeout: Option<Duration>,
+    /// The maximum number of calls that a node has in progress. Default: 64.
+    pub concurrency: Option<u32>,
+    /// The number of messages that a link holds for each sender, or of queued requests or replies. Default: 1,024.
+    pub capacity: Option<usize>,
+    /// The maximum size of a link's messages in bytes. Default: that of [`Settings::mailboxes`].
+    pub max_frame: Option<usize>,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            data: "data".into(),
+            drain: Duration::from_secs(5),
+            accept_other_versions: false,
+            mailboxes: MailboxConfig::default(),
+            log: WalConfig::default(),
+            failure_detector: FailureDetectorConfig::default(),
+            resources: BTreeMap::new(),
+        }
+    }
+}
+
+impl NodeSpec {
+    /// Describes the node `name`, which peers reach at `address` and which runs the processes with the given ids.
+    pub fn new(
+        name: impl Into<String>,
+        address: impl Into<Address>,
+        processes: impl IntoIterator<Item = impl Data>,
+    ) -> Self {
+        Self {
+            name: name.into(),
+            address: address.into(),
+            listen: None,
+            processes: processes.into_iter().map(|id| id.to_value()).collect(),
+            data: None,
+            metrics: None,
+            settings: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the address that the node binds.
+    pub(super) fn listen_address(&self) -> SocketAddr {
+        self.listen.or_else(|| self.address.socket_addr()).unwrap_or_else(|| {
+            let is_local = self.address.to_string().starts_with("localhost:");
+            SocketAddr::from((if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED }, self.address.port()))
+        })
+    }
+}
+
+impl<C> Cluster<C> {
+    /// Describes a cluster of `nodes` with the default settings.
+    pub fn new(constants: impl Into<Arc<C>>, nodes: impl IntoIterator<Item = NodeSpec>) -> Self {
+        let nodes = nodes.into_iter().collect();
+        Self { constants: constants.into(), nodes, settings: Settings::default(), step_logs: None }
+    }
+}
+
+impl<C: ?Sized> Cluster<C> {
+    /// Sets the [data directory](Settings::data).
+    #[must_use]
+    pub fn data(mut self, directory: impl Into<PathBuf>) -> Self {
+        self.settings.data = directory.into();
+        self
+    }
+
+    /// Changes the [settings of the resource](Settings::resources) `name`.
+    #[must_use]
+    pub fn resource(mut self, name: &str, change: impl FnOnce(&mut ResourceSettings)) -> Self {
+        change(self.settings.resources.entry(name.to_owned()).or_default());
+        self
+    }
+
+    /// Sets the duration of the timer or lease `name`.
+    #[must_use]
+    pub fn timer(self, name: &str, duration: Duration) -> Self {
+        self.resource(name, |settings| settings.duration = Some(duration))
+    }
+
+    /// Merges all nodes that list one of the `processes` into the first of them, and calls that node `name`.
+    #[must_use]
+    pub fn colocate(mut self, name: &str, processes: impl IntoIterator<Item = impl Data>) -> Self {
+        let ids: Vec<_> = processes.into_iter().map(|id| id.to_value()).collect();
+        let is_affected = |node: &NodeSpec| node.processes.iter().any(|id| ids.contains(id));
+        if let Some(first) = self.nodes.iter().position(is_affected) {
+            let others = self.nodes.extract_if(first + 1.., |node| is_affected(node));
+            let moved: Vec<_> = others.flat_map(|node| node.processes).collect();
+            self.nodes[first].processes.extend(moved);
+            name.clone_into(&mut self.nodes[first].name);
+        }
+        self
+    }
+
+    /// Makes each node record its steps for trace validation. `open` receives the node's name whenever the node starts.
+    ///
+    /// By default, steps are recorded only if the environment variable `MPCAL_STEP_LOG` names a directory.
+    #[must_use]
+    pub fn record_steps(mut self, open: impl Fn(&str) -> io::Result<StepLog> + Send + Sync + 'static) -> Self {
+        self.step_logs = Some(Arc::new(open));
+        self
+    }
+
+    /// Returns the names of the nodes.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.nodes.iter().map(|node| node.name.as_str())
+    }
+
+    /// Returns the name of the node that lists the process `id`.
+    ///
+    /// # Errors
+    /// Fails if no node lists the id.
+    pub fn node_of(&self, id: impl Data) -> Result<&str> {
+        let id = id.to_value();
+        let node = self.nodes.iter().find(|node| node.processes.contains(&id));
+        node.map(|node| node.name.as_str()).ok_or_else(|| Error::new(format!("no node runs the process {id}")))
+    }
+
+    /// Returns the position of the node `name` in `nodes`.
+    pub(super) fn position(&self, name: &str) -> Result<usize> {
+        let missing = || Error::new(format!("there is no node `{name}`; the nodes are {}", list(self.names())));
+        self.names().position(|known| known == name).ok_or_else(missing)
+    }
+}
+
+impl<C: Any + Send + Sync> Cluster<C> {
+    pub(super) fn erased(&self) -> AnyCluster {
+        let Self { constants, nodes, settings, step_logs } = self.clone();
+        Cluster { constants, nodes, settings, step_logs }
+    }
+}
+
+impl<C: ?Sized> Clone for Cluster<C> {
+    fn clone(&self) -> Self {
+        Self {
+            constants: self.constants.clone(),
+            nodes: self.nodes.clone(),
+            settings: self.settings.clone(),
+            step_logs: self.step_logs.clone(),
+        }
+    }
+}
+
+impl<C: fmt::Debug + ?Sized> fmt::Debug for Cluster<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { constants, nodes, settings, .. } = self;
+        f.debug_struct("Cluster")
+            .field("constants", constants)
+            .field("nodes", nodes)
+            .field("settings", settings)
+            .finish()
+    }
+}

@@ -1,0 +1,269 @@
+//! The cluster file: a [`Cluster`] in TOML. `docs/cluster-file.md` is its reference.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_json::Value as Json;
+use toml::Spanned;
+
+use super::{Cluster, NodeSpec, ResourceSettings, Settings};
+use crate::deploy::error::{list, Error, Result};
+use crate::deploy::plan::{Fault, Site};
+use crate::deploy::wiring::{ConstantSource, Wiring};
+use crate::deploy::{json, Deployment};
+use crate::exec::node::config::{self, ConfigSource};
+use crate::host::{self, Address};
+use crate::value::opaque::readable;
+use crate::value::{Data, Value};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Document {
+    data: Option<PathBuf>,
+    #[serde(default, with = "humantime_serde")]
+    drain: Option<Duration>,
+    #[serde(default)]
+    accept_other_versions: bool,
+    #[serde(default)]
+    compatible: Vec<Spanned<String>>,
+    #[serde(default)]
+    constants: BTreeMap<Spanned<String>, Spanned<Json>>,
+    #[serde(default)]
+    node: Vec<NodeTable>,
+    mailboxes: Option<Spanned<config::Settings>>,
+    #[serde(default)]
+    log: LogTable,
+    #[serde(default)]
+    failure_detector: DetectorTable,
+    #[serde(default)]
+    resources: BTreeMap<Spanned<String>, ResourceTable>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NodeTable {
+    name: Spanned<String>,
+    address: Spanned<Address>,
+    listen: Option<SocketAddr>,
+    processes: Vec<Spanned<Json>>,
+    data: Option<PathBuf>,
+    metrics: Option<SocketAddr>,
+    #[serde(default)]
+    settings: BTreeMap<String, Json>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct LogTable {
+    compact_at: Option<u64>,
+    max_waiting: Option<usize>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct DetectorTable {
+    interval: Option<Spanned<humantime_serde::Serde<Duration>>>,
+    timeout: Option<Spanned<humantime_serde::Serde<Duration>>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct ResourceTable {
+    #[serde(with = "humantime_serde")]
+    duration: Option<Duration>,
+    #[serde(with = "humantime_serde")]
+    jitter: Option<Duration>,
+    drift_percent: Option<u32>,
+    #[serde(with = "humantime_serde")]
+    timeout: Option<Duration>,
+    concurrency: Option<u32>,
+    capacity: Option<usize>,
+    max_frame: Option<usize>,
+}
+
+fn error_at(source: &ConfigSource<'_>, span: Option<Range<usize>>, message: impl ToString) -> Error {
+    Error::new(source.error(span, message.to_string()).to_string())
+}
+
+/// The `[constants]` of a cluster file.
+struct GivenConstants<'f> {
+    source: &'f ConfigSource<'f>,
+    values: &'f BTreeMap<Spanned<String>, Spanned<Json>>,
+    /// The constants that the model has asked for.
+    known: Vec<&'static str>,
+}
+
+impl ConstantSource for GivenConstants<'_> {
+    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+        self.known.push(name);
+        match self.values.get(name) {
+            Some(given) => json::read(given.get_ref())
+                .map_err(|error| error_at(self.source, Some(given.span()), error.about(format!("`{name}`")))),
+            None => base.cloned().ok_or_else(|| {
+                error_at(self.source, None, format!("the constant `{name}` has no value: add it to `[constants]`"))
+            }),
+        }
+    }
+}
+
+impl<M: Wiring> Deployment<M> {
+    /// Reads the cluster file at `path`. Requires the Cargo feature `deploy`.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, is malformed or does not fit the model. The message has the line and column.
+    pub fn load(&self, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
+        let path = path.as_ref();
+        let text = host::read_to_string(&*host::disk(), path);
+        self.parse(&text.map_err(|error| Error::from(error).about(path.display()))?, path)
+    }
+
+    /// Parses the `text` of a cluster file. `path` names the file in errors, and is the base of relative paths.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`load`](Self::load).
+    pub fn parse(&self, text: &str, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
+        let source = &ConfigSource { file: path.as_ref(), text };
+        let mut document: Document = toml::from_str(text).map_err(|e| error_at(source, e.span(), e.message()))?;
+        let mut given = GivenConstants { source, values: &document.constants, known: Vec::new() };
+        let constants = Arc::new(self.read_constants(&mut given)?);
+        if let Some(name) = document.constants.keys().find(|name| !given.known.contains(&name.get_ref().as_str())) {
+            let message = format!(
+                "`{}` is not a constant that production uses; those are {}",
+                name.get_ref(),
+                list(&given.known)
+            );
+            return Err(error_at(source, Some(name.span()), message));
+        }
+        let first_constant = document.constants.keys().map(Spanned::span).min_by_key(|span| span.start);
+        let (plan, _) = self.survey(&constants).map_err(|error| error_at(source, first_constant, error))?;
+        let mut cluster = Cluster::new(constants, document.nodes(source)?);
+        cluster.settings = document.settings(source)?;
+        plan.place(&cluster.nodes, &cluster.settings).map_err(|fault| document.locate(source, fault))?;
+        Ok(cluster)
+    }
+}
+
+impl Document {
+    fn nodes(&self, source: &ConfigSource<'_>) -> Result<Vec<NodeSpec>> {
+        if self.node.is_empty() {
+            return Err(error_at(
+                source,
+                None,
+                "there is no `[[node]]`: `--print-cluster` prints a file to start from",
+            ));
+        }
+        let id =
+            |id: &Spanned<Json>| json::read::<Value>(id.get_ref()).map_err(|e| error_at(source, Some(id.span()), e));
+        let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let node = |table: &NodeTable| {
+            Ok(NodeSpec {
+                name: table.name.get_ref().clone(),
+                address: table.address.get_ref().clone(),
+                listen: table.listen,
+                processes: table.processes.iter().map(id).collect::<Result<_>>()?,
+                data: table.data.as_ref().map(|data| source.path(data)),
+                metrics: table.metrics,
+                settings: table.settings.iter().map(|(key, value)| (key.clone(), text(value))).collect(),
+            })
+        };
+        self.node.iter().map(node).collect()
+    }
+
+    fn settings(&mut self, source: &ConfigSource<'_>) -> Result<Settings> {
+        let mut settings = Settings::default();
+        settings.data = source.path(self.data.as_ref().unwrap_or(&settings.data));
+        settings.drain = self.drain.unwrap_or(settings.drain);
+        settings.accept_other_versions = self.accept_other_versions;
+        if let Some(table) = self.mailboxes.take() {
+            if table.get_ref().delivery.is_some() {
+                let message = "the model's mapping macros determine the delivery: remove `delivery`";
+                return Err(error_at(source, Some(table.span()), message));
+            }
+            settings.mailboxes = table.into_inner().apply(source).map_err(|error| Error::new(error.to_string()))?;
+        }
+        for hash in &self.compatible {
+            let parsed = u64::from_str_radix(&hash.get_ref().trim_start_matches("0x").replace('_', ""), 16);
+            let malformed = |_| error_at(source, Some(hash.span()), "expected a model's hash in hexadecimal");
+            settings.mailboxes.compatible.push(parsed.map_err(malformed)?);
+        }
+        settings.log.compact_at = self.log.compact_at.unwrap_or(settings.log.compact_at);
+        settings.log.max_waiting = self.log.max_waiting.unwrap_or(settings.log.max_waiting);
+        let (DetectorTable { interval, timeout }, detector) = (&self.failure_detector, &mut settings.failure_detector);
+        detector.interval = interval.as_ref().map_or(detector.interval, |given| **given.get_ref());
+        detector.timeout = timeout.as_ref().map_or(detector.timeout, |given| **given.get_ref());
+        if detector.interval.is_zero() || detector.timeout <= detector.interval {
+            let (span, interval, timeout) =
+                (interval.as_ref().or(timeout.as_ref()).map(Spanned::span), detector.interval, detector.timeout);
+            let message = format!("the `interval` ({interval:?}) must lie between 0 and the `timeout` ({timeout:?})");
+            return Err(error_at(source, span, message));
+        }
+        for (name, table) in &self.resources {
+            let ResourceTable { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame } = *table;
+            let resource =
+                ResourceSettings { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame };
+            settings.resources.insert(name.get_ref().clone(), resource);
+        }
+        Ok(settings)
+    }
+
+    fn locate(&self, source: &ConfigSource<'_>, Fault { site, message }: Fault) -> Error {
+        let span = match site {
+            Site::Name { node } => Some(self.node[node].name.span()),
+            Site::Address { node } => Some(self.node[node].address.span()),
+            Site::Process { node, item } => Some(self.node[node].processes[item].span()),
+            Site::Resource(name) => self.resources.get_key_value(name.as_str()).map(|(key, _)| key.span()),
+        };
+        error_at(source, span, message)
+    }
+}
+
+/// A source that keeps each constant's default, and collects the lines of `[constants]`.
+struct PrintedConstants(String);
+
+impl ConstantSource for PrintedConstants {
+    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+        let value = base.expect("the cluster has a value for each constant");
+        let json = json::write(&readable::with(|| value.to_value()));
+        // A dynamically typed set or model value would be read back as another value, so it keeps its default.
+        if json::read::<T>(&json).is_ok_and(|read| read == *value) {
+            self.0.push_str(&format!("{name} = {}\n", toml_text(&json)));
+        }
+        Ok(value.clone())
+    }
+}
+
+/// Returns a cluster file with the constants and nodes of `cluster`.
+pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Result<String> {
+    let mut constants = PrintedConstants(String::new());
+    M::constants(&mut constants, Some(&cluster.constants))?;
+    let mut text =
+        format!("# A cluster of `{}`. All nodes read the same file.\n\n[constants]\n{}", M::NAME, constants.0);
+    for NodeSpec { name, address, processes, .. } in &cluster.nodes {
+        let id = |id: &Value| match id {
+            Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => json::write(id),
+            Value::Set(_) | Value::Seq(_) | Value::Function(_) => id.to_string().into(),
+        };
+        let processes = toml_text(&processes.iter().map(id).collect());
+        text.push_str(&format!("\n[[node]]\nname = \"{name}\"\naddress = \"{address}\"\nprocesses = {processes}\n"));
+    }
+    Ok(text)
+}
+
+/// Formats `json` as an inline TOML value.
+fn toml_text(json: &Json) -> String {
+    match json {
+        Json::Array(items) => format!("[{}]", items.iter().map(toml_text).collect::<Vec<_>>().join(", ")),
+        Json::Object(entries) => {
+            let entry =
+                |(key, value): (&String, _)| format!("{} = {}", toml_text(&key.as_str().into()), toml_text(value));
+            format!("{{ {} }}", entries.iter().map(entry).collect::<Vec<_>>().join(", "))
+        }
+        // JSON's escapes are also TOML's, but TOML has one more character that needs one.
+        Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => json.to_string().replace('\x7f', "\\u007f"),
+    }
+}

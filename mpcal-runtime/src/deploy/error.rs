@@ -1,0 +1,74 @@
+//! The error type of deployments.
+
+use std::fmt;
+use std::io;
+
+use crate::value::EvalError;
+
+/// The error type of the closures that a program passes to a deployment. `?` converts any error to it.
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// The result of describing, starting or running a node.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// A failure to describe, start or run a node.
+///
+/// `Debug` prints the same text as `Display`, so that a `main` that returns this error prints a readable message.
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(String);
+
+impl Error {
+    pub(super) fn new(message: impl Into<String>) -> Self {
+        Self(message.into())
+    }
+
+    /// Converts an error of the user's code, with all of its sources.
+    pub(super) fn of_user(error: &BoxError) -> Self {
+        let causes = std::iter::successors(error.source(), |cause| cause.source());
+        Self(causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}")))
+    }
+
+    /// Prefixes the message with the subject that failed.
+    pub(super) fn about(self, subject: impl fmt::Display) -> Self {
+        Self(format!("{subject}: {}", self.0))
+    }
+}
+
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl From<io::Error> for Error {
+    fn from(error: io::Error) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl From<EvalError> for Error {
+    fn from(error: EvalError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl From<crate::base::error::Error> for Error {
+    fn from(error: crate::base::error::Error) -> Self {
+        Self(error.to_string())
+    }
+}
+
+/// Formats `names` for a message, as in `` `a`, `b` ``. A long list is cut short.
+pub(super) fn list(names: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    const LIMIT: usize = 12;
+    let mut names: Vec<_> = names.into_iter().take(LIMIT + 1).map(|name| format!("`{name}`")).collect();
+    if let Some(last) = names.get_mut(LIMIT) {
+        *last = "…".to_owned();
+    }
+    if names.is_empty() {
+        "none".to_owned()
+    } else {
+        names.join(", ")
+    }
+}

@@ -1,0 +1,518 @@
+//! Handles to a started node and to its processes, and the resources that the processes of a node share.
+
+use std::any::{type_name, Any};
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::ops::Deref;
+use std::path::Path;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
+use super::error::{list, Error, Result};
+use super::plan::{Placement, Plan};
+use crate::base::identity::Identity;
+use crate::exec::node::{FinalState, StopHandle};
+use crate::host::{self, Address, Boxed, Channels, Listener};
+use crate::resource::{Delivery, FailureDetector, MailboxConfig, Mailboxes, Message, Peers};
+use crate::value::{Data, Value};
+use crate::wal::Wal;
+
+/// The channel of a node's port on which it serves heartbeats. No variable has this name.
+pub(super) const HEARTBEATS: &str = "mpcal.heartbeats";
+
+/// The name under which a process's final state is among the handles of its parameters.
+pub(super) const FINAL_STATE: &str = "final state";
+
+/// The part of a node that does not depend on the model's types.
+pub(super) struct NodeCore {
+    pub(super) cluster: AnyCluster,
+    /// The position of this node in the cluster.
+    pub(super) index: usize,
+    pub(super) plan: Arc<Plan>,
+    pub(super) placement: Placement,
+    /// The name of the model, by which its versions recognize each other.
+    pub(super) model: &'static str,
+    pub(super) identity: Identity,
+    pub(super) stop: StopHandle,
+    pub(super) resources: Mutex<NodeResources>,
+}
+
+/// The open resources of a node. They are released when the node ends, even if the program still has handles.
+#[derive(Default)]
+pub(super) struct NodeResources {
+    pub(super) channels: Option<Channels>,
+    pub(super) wal: Option<Wal>,
+    /// The values that [`NodeCore::shared`] has created, by name.
+    shared: BTreeMap<String, Box<dyn Any + Send>>,
+    /// The processes of the node, by their position in the plan, each with the handles of its parameters.
+    pub(super) processes: BTreeMap<usize, BTreeMap<&'static str, Box<dyn Any + Send>>>,
+    /// The functions that wait until the messages of a link are delivered, or the calls of a service have ended.
+    pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
+    /// The functions that update an address book, given the address of each process.
+    pub(super) address_books: Vec<AddressUpdate>,
+}
+
+impl NodeResources {
+    pub(super) fn new(channels: Channels) -> Self {
+        Self { channels: Some(channels), ..Self::default() }
+    }
+}
+
+type AddressUpdate = Box<dyn FnMut(&[Option<Address>]) + Send>;
+
+/// Returns the address of each process's node.
+pub(super) fn addresses(nodes: &[NodeSpec], placement: &Placement) -> Vec<Option<Address>> {
+    placement.iter().map(|node| node.map(|node| nodes[node].address.clone())).collect()
+}
+
+impl NodeCore {
+    pub(super) fn spec(&self) -> &NodeSpec {
+        &self.cluster.nodes[self.index]
+    }
+
+    pub(super) fn is_local(&self, process: usize) -> bool {
+        self.placement[process] == Some(self.index)
+    }
+
+    fn data(&self) -> &Path {
+        self.spec().data.as_deref().unwrap_or(&self.cluster.settings.data)
+    }
+
+    fn ended(&self) -> Error {
+        Error::new(format!("the node `{}` has ended", self.spec().name))
+    }
+
+    pub(super) fn wal(&self) -> Result<Wal> {
+        let mut resources = self.resources.lock();
+        if let Some(wal) = &resources.wal {
+            return Ok(wal.clone());
+        }
+        resources.channels.as_ref().ok_or_else(|| self.ended())?;
+        let path = self.data().join(format!("{}.wal", self.spec().name));
+        let opened = host::disk().create_directory(self.data());
+        let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
+        let wal = opened.map_err(|error| Error::from(error).about(format!("cannot open {}", path.display())))?;
+        tracing::info!(path = %path.display(), "opened the write-ahead log");
+        Ok(resources.wal.insert(wal).clone())
+    }
+
+    /// Returns the node's value `name`, which the first call creates with `make`.
+    pub(super) fn shared<T: Clone + Send + 'static, E: From<Error>>(
+        &self,
+        name: &str,
+        make: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
+        if let Some(known) = self.resources.lock().shared.get(name) {
+            let mismatch = || Error::new(format!("`{name}` is already open, and is not a `{}`", type_name::<T>()));
+            return Ok(known.downcast_ref::<T>().ok_or_else(mismatch)?.clone());
+        }
+        let made = make()?;
+        self.resources.lock().shared.insert(name.to_owned(), Box::new(made.clone()));
+        Ok(made)
+    }
+
+    pub(super) fn listener(&self, channel: &str) -> Result<Listener> {
+        Ok(self.resources.lock().channels.as_ref().ok_or_else(|| self.ended())?.listener(channel))
+    }
+
+    /// Returns an address book for `channel` that follows the cluster's description. `receivers` has the process that
+    /// each index stands for.
+    fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
+        let peers: Peers<K> = Peers::new();
+        let (book, channel) = (peers.clone(), channel.to_owned());
+        let mut known = vec![None; receivers.len()];
+        let mut update = move |addresses: &[Option<Address>]| {
+            for ((index, process), known) in receivers.iter().zip(&mut known) {
+                if addresses[*process] == *known {
+                    continue;
+                }
+                known.clone_from(&addresses[*process]);
+                match known {
+                    Some(address) => drop(book.insert(index.clone(), address.channel(&channel))),
+                    None => drop(book.remove(index)),
+                }
+            }
+        };
+        update(&addresses(&self.cluster.nodes, &self.placement));
+        self.resources.lock().address_books.push(Box::new(update));
+        peers
+    }
+
+    /// Returns the position in the plan of each process that has one of the `ids`.
+    fn positions<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Vec<(K, usize)> {
+        let known: BTreeMap<_, _> = self.plan.processes.iter().map(|process| &process.id).zip(0..).collect();
+        ids.into_iter().filter_map(|id| known.get(&id.to_value()).map(|position| (id, *position))).collect()
+    }
+
+    pub(super) fn mailbox_config(&self, settings: &ResourceSettings) -> MailboxConfig {
+        let config = self.cluster.settings.mailboxes.clone();
+        MailboxConfig {
+            model: self.identity,
+            inbox_capacity: settings.capacity.unwrap_or(config.inbox_capacity),
+            outbox_capacity: settings.capacity.unwrap_or(config.outbox_capacity),
+            max_frame: settings.max_frame.unwrap_or(config.max_frame),
+            ..config
+        }
+    }
+
+    /// Returns the node's mailboxes for the link over `variable`.
+    pub(super) fn mailboxes<K: Data, M: Data>(
+        &self,
+        variable: &str,
+        delivery: Delivery,
+        settings: &ResourceSettings,
+    ) -> Result<Mailboxes<K, M>> {
+        let open = || {
+            let receivers = self.plan.receivers(variable).into_iter();
+            let receivers: Vec<_> =
+                receivers.filter_map(|(index, process)| Some((K::from_value(&index).ok()?, process))).collect();
+            let local = receivers.iter().filter(|(_, process)| self.is_local(*process));
+            let local: Vec<K> = local.map(|(index, _)| index.clone()).collect();
+            let config = MailboxConfig { delivery, ..self.mailbox_config(settings) };
+            let peers = self.peers(variable, receivers);
+            let mut builder = Mailboxes::builder(&config).listener(self.listener(variable)?).local(local).peers(&peers);
+            builder = builder.model_name(self.model).accept_other_versions(self.cluster.settings.accept_other_versions);
+            if delivery == Delivery::Durable {
+                builder = builder.durable(&self.wal()?, variable);
+            }
+            let mailboxes = builder.open()?;
+            self.drain(&mailboxes);
+            Ok::<_, Error>((delivery, mailboxes))
+        };
+        let (opened, mailboxes) = self.shared(&format!("the link {variable}"), open)?;
+        if opened != delivery {
+            let message = format!("`{variable}` is both a {opened} and a {delivery} link: map it in one way only");
+            return Err(Error::new(message));
+        }
+        Ok(mailboxes)
+    }
+
+    fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
+        let mailboxes = mailboxes.clone();
+        self.resources.lock().drains.push(Box::new(move || {
+            let mailboxes = mailboxes.clone();
+            Box::pin(async move { mailboxes.flushed().await })
+        }));
+    }
+
+    /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.
+    pub(super) fn detector<K: Data>(&self, name: &str, ids: impl IntoIterator<Item = K>) -> Result<FailureDetector<K>> {
+        self.shared(&format!("the failure detector {name}"), || {
+            let peers = self.peers(HEARTBEATS, self.positions(ids));
+            Ok(FailureDetector::watch_peers(&peers, self.cluster.settings.failure_detector))
+        })
+    }
+
+    /// Makes `handle` available to the program as the handle of a process's `parameter`.
+    pub(super) fn provide(&self, process: usize, parameter: &'static str, handle: impl Any + Send) {
+        self.resources.lock().processes.entry(process).or_default().insert(parameter, Box::new(handle));
+    }
+
+    /// Returns the handle of a process's `parameter`, or `None` if it has none of the type `T`.
+    pub(super) fn provided<T: Clone + 'static>(&self, process: usize, parameter: &str) -> Option<T> {
+        self.resources.lock().processes.get(&process)?.get(parameter)?.downcast_ref().cloned()
+    }
+}
+
+/// A handle to a node that runs a model whose constants have the type `C`. Clones refer to the same node.
+pub struct NodeHandle<C> {
+    pub(super) core: Arc<NodeCore>,
+    constants: Arc<C>,
+}
+
+impl<C> Clone for NodeHandle<C> {
+    fn clone(&self) -> Self {
+        Self { core: self.core.clone(), constants: self.constants.clone() }
+    }
+}
+
+impl<C: Any + Send + Sync> NodeHandle<C> {
+    pub(super) fn new(core: &Arc<NodeCore>) -> Self {
+        let constants = core.cluster.constants.clone().downcast();
+        Self { core: core.clone(), constants: constants.expect("a node has the constants of its deployment's model") }
+    }
+
+    /// Returns the node's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.core.spec().name
+    }
+
+    /// Returns the address at which peers reach the node.
+    #[must_use]
+    pub fn address(&self) -> &Address {
+        &self.core.spec().address
+    }
+
+    /// Returns the values of the model's constants.
+    #[must_use]
+    pub fn constants(&self) -> &Arc<C> {
+        &self.constants
+    }
+
+    /// Returns the node's data directory, which may not exist yet.
+    #[must_use]
+    pub fn data(&self) -> &Path {
+        self.core.data()
+    }
+
+    /// Parses one of the [program's own settings](NodeSpec::settings) for this node.
+    ///
+    /// # Errors
+    /// Fails if the node has no setting `key`, or if its value is not a `T`.
+    pub fn setting<T: FromStr<Err: Display>>(&self, key: &str) -> Result<T> {
+        let name = self.name();
+        let text = self.core.spec().settings.get(key).ok_or_else(|| {
+            Error::new(format!("the node `{name}` has no setting `{key}`: add `settings.{key} = …` to its `[[node]]`"))
+        })?;
+        text.parse().map_err(|error| Error::new(format!("the setting `{key}` of `{name}` is {text:?}: {error}")))
+    }
+
+    /// Returns the handles of the node's instances of one process declaration. `H` is its generated handle type.
+    #[must_use]
+    pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
+        let all = self.core.plan.processes.iter().enumerate();
+        let local = all.filter(|(position, process)| process.name == H::NAME && self.core.is_local(*position));
+        local.map(|(position, _)| H::new(Process::new(&self.core, position))).collect()
+    }
+
+    /// Returns the handle of the process `id`. `H` is the generated handle type of its declaration.
+    ///
+    /// # Errors
+    /// Fails if the process is not on this node.
+    pub fn process<H: ProcessHandle<Constants = C>>(&self, id: impl Into<H::Id>) -> Result<H> {
+        let id = id.into().to_value();
+        self.find(&id).ok_or_else(|| {
+            let local = (0..self.core.placement.len()).filter(|process| self.core.is_local(*process));
+            let local = list(local.map(|process| self.core.plan.describe(process)));
+            Error::new(format!("`{}({id})` is not on the node `{}`, which runs {local}", H::NAME, self.name()))
+        })
+    }
+
+    pub(super) fn find<H: ProcessHandle<Constants = C>>(&self, id: &Value) -> Option<H> {
+        let position = self.core.plan.processes.iter().position(|known| known.name == H::NAME && known.id == *id)?;
+        self.core.is_local(position).then(|| H::new(Process::new(&self.core, position)))
+    }
+
+    /// Returns the node's write-ahead log, which the first call opens. The node stops if the log fails, provided that
+    /// the log was opened while the node started.
+    ///
+    /// # Errors
+    /// Fails if the log cannot be opened.
+    pub fn wal(&self) -> Result<Wal> {
+        self.core.wal()
+    }
+
+    /// Returns the value that the processes of this node share under `name`. The first call creates it with `make`.
+    ///
+    /// # Errors
+    /// Fails if `make` fails, or if the value has another type.
+    pub fn shared<T: Clone + Send + 'static>(
+        &self,
+        name: &str,
+        make: impl FnOnce() -> Result<T, super::BoxError>,
+    ) -> Result<T, super::BoxError> {
+        self.core.shared(&format!("the shared value {name}"), make)
+    }
+
+    /// Makes the node wait at shutdown until the peers have taken the messages sent through `mailboxes`. The node does
+    /// so by itself for the mailboxes that it opens.
+    pub fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
+        self.core.drain(mailboxes);
+    }
+
+    /// Stops every archetype of the node before its next step.
+    pub fn stop(&self) {
+        self.core.stop.stop();
+    }
+
+    /// Waits until the node stops.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn stopped(&self) {
+        self.core.stop.stopped().await;
+    }
+}
+
+/// The generated handle type of a process declaration, such as `ServerHandle` for `process (server \in Servers)`.
+///
+/// A handle dereferences to a [`Process`], and has a method for each parameter that the program can access.
+pub trait ProcessHandle: Sized + Send + 'static {
+    /// The type of the model's constants.
+    type Constants: Any + Send + Sync;
+    /// The type of the process's id.
+    type Id: Data;
+    /// The name of the process declaration.
+    const NAME: &'static str;
+
+    #[doc(hidden)]
+    fn new(process: Process<Self::Constants, Self::Id>) -> Self;
+}
+
+/// A process on a node. `C` is the type of the model's constants, and `I` that of the process's id.
+pub struct Process<C, I> {
+    node: NodeHandle<C>,
+    /// The position of the process in the plan.
+    pub(super) position: usize,
+    id: I,
+}
+
+impl<C, I: Clone> Clone for Process<C, I> {
+    fn clone(&self) -> Self {
+        Self { node: self.node.clone(), position: self.position, id: self.id.clone() }
+    }
+}
+
+impl<C: Any + Send + Sync, I: Data> Process<C, I> {
+    pub(super) fn new(core: &Arc<NodeCore>, position: usize) -> Self {
+        let id = I::from_value(&core.plan.processes[position].id).expect("the plan has the id that the model computed");
+        Self { node: NodeHandle::new(core), position, id }
+    }
+
+    /// Returns the id of the process, which the model calls `self`.
+    #[must_use]
+    pub fn id(&self) -> I {
+        self.id.clone()
+    }
+
+    /// Returns the values of the model's constants.
+    #[must_use]
+    pub fn constants(&self) -> &Arc<C> {
+        self.node.constants()
+    }
+
+    /// Returns the node that runs the process.
+    #[must_use]
+    pub fn node(&self) -> &NodeHandle<C> {
+        &self.node
+    }
+
+    /// Takes the local state that the process had when it ended. `S` is the generated `State` of its archetype.
+    ///
+    /// Returns `None` if the process is still running or has failed, or if the state was already taken.
+    #[must_use]
+    pub fn final_state<S: 'static>(&self) -> Option<S> {
+        self.node.core.provided::<Arc<FinalState<S>>>(self.position, FINAL_STATE)?.take()
+    }
+
+    /// Returns the handle of the archetype's `parameter`, such as one that a binding has
+    /// [provided](BindContext::provide).
+    ///
+    /// # Errors
+    /// Fails if the parameter has no handle of the type `T`, or if the node has ended.
+    pub fn handle<T: Clone + 'static>(&self, parameter: &str) -> Result<T> {
+        let core = &self.node.core;
+        core.provided(self.position, parameter).ok_or_else(|| match core.resources.lock().channels {
+            None => core.ended(),
+            Some(_) => Error::new(format!(
+                "`{parameter}` of `{}` has no handle of the type `{}`: a `bind_` method must `provide` one",
+                core.plan.describe(self.position),
+                type_name::<T>(),
+            )),
+        })
+    }
+}
+
+/// The names and settings of the parameter that is being bound.
+#[derive(Clone)]
+pub(super) struct Target {
+    pub(super) process: usize,
+    /// The parameter's name in the model.
+    pub(super) parameter: &'static str,
+    /// The `NAME` of the parameter's `bind_NAME` method.
+    pub(super) binding: &'static str,
+    /// The global variable that the process passes, or `None` if it passes an expression.
+    pub(super) variable: Option<&'static str>,
+    /// `true` if all parameters over the variable must have the same settings.
+    pub(super) is_joint: bool,
+}
+
+impl Target {
+    /// Returns the name of the channel on which the resource communicates.
+    pub(super) fn channel(&self) -> &'static str {
+        self.variable.unwrap_or(self.binding)
+    }
+
+    /// Returns the names under which the cluster may configure the resource, the most specific first.
+    pub(super) fn setting_names(&self) -> impl Iterator<Item = &'static str> {
+        [self.binding, self.parameter, self.channel()].into_iter().skip(if self.is_joint { 2 } else { 0 })
+    }
+
+    pub(super) fn settings(&self, core: &NodeCore) -> ResourceSettings {
+        let all = &core.cluster.settings.resources;
+        self.setting_names().find_map(|name| all.get(name)).cloned().unwrap_or_default()
+    }
+}
+
+/// The argument of a `bind_` method's closure: the [`Process`] whose parameter is being bound, and the means to build a
+/// resource from the node's port and log.
+pub struct BindContext<C, I> {
+    pub(super) process: Process<C, I>,
+    pub(super) target: Target,
+}
+
+impl<C, I> Deref for BindContext<C, I> {
+    type Target = Process<C, I>;
+
+    fn deref(&self) -> &Process<C, I> {
+        &self.process
+    }
+}
+
+impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
+    fn core(&self) -> &NodeCore {
+        &self.process.node.core
+    }
+
+    /// Returns the cluster's settings for this resource.
+    #[must_use]
+    pub fn settings(&self) -> ResourceSettings {
+        self.target.settings(self.core())
+    }
+
+    /// Makes `handle` available as [`Process::handle`], under the name of the parameter.
+    pub fn provide<T: Clone + Send + 'static>(&self, handle: T) {
+        self.core().provide(self.target.process, self.target.parameter, handle);
+    }
+
+    /// Returns the node's mailboxes for the parameter's variable, with an inbox for each local process that uses the
+    /// variable.
+    ///
+    /// # Errors
+    /// Fails if the mailboxes cannot be opened, or if they are open with other types or another delivery.
+    pub fn mailboxes<K: Data, M: Data>(&self, delivery: Delivery) -> Result<Mailboxes<K, M>> {
+        self.core().mailboxes(self.target.channel(), delivery, &self.settings())
+    }
+
+    /// Returns a failure detector for the processes `ids`.
+    ///
+    /// # Errors
+    /// Fails if the parameter's variable already has a detector with another index type.
+    pub fn detector<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Result<FailureDetector<K>> {
+        self.core().detector(self.target.channel(), ids)
+    }
+
+    /// Returns a listener for the connections that reach the node's port through [`peers`](Self::peers). A node has one
+    /// such listener for each variable, so share the resource with [`NodeHandle::shared`] among several processes.
+    ///
+    /// # Errors
+    /// Fails if the node has ended.
+    pub fn listener(&self) -> Result<Listener> {
+        self.core().listener(self.target.channel())
+    }
+
+    /// Returns the addresses of the [listeners](Self::listener) on the nodes of the processes `ids`.
+    pub fn peers<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Peers<K> {
+        self.core().peers(self.target.channel(), self.core().positions(ids))
+    }
+
+    /// Returns the cluster's network settings for this resource, with the identity of the model and its constants.
+    #[must_use]
+    pub fn mailbox_config(&self) -> MailboxConfig {
+        self.core().mailbox_config(&self.settings())
+    }
+}

@@ -1,0 +1,288 @@
+//! The processes of a model under given constants, and their placement on nodes.
+//!
+//! In: a survey of the generated wiring, which opens no resource. Out: which processes must share a node, the default
+//! layout, and the node of each process in a given cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr};
+
+use super::cluster::{NodeSpec, ResourceSettings, Settings};
+use super::error::{list, Error, Result};
+use crate::value::Value;
+
+/// The result of a survey. A process is identified by its position in `processes`.
+#[derive(Default)]
+pub(super) struct Plan {
+    pub(super) processes: Vec<PlannedProcess>,
+    /// The uses of each plain or in-memory variable, and the reads of each link.
+    pub(super) claims: BTreeMap<&'static str, Vec<Claim>>,
+    /// The variables that are stored as one value even where a process uses only fixed entries.
+    pub(super) undivided: BTreeSet<&'static str>,
+    /// For each link's variable, the process that receives at each index.
+    pub(super) inboxes: BTreeMap<&'static str, BTreeMap<Value, usize>>,
+    /// For each link's variable, the processes that use it. Such a process has the inbox whose index is its id, unless
+    /// another process reads that inbox.
+    pub(super) members: BTreeMap<&'static str, BTreeSet<usize>>,
+    /// For each name under which a resource can be configured, the settings that have an effect.
+    pub(super) resources: BTreeMap<&'static str, BTreeSet<&'static str>>,
+    /// The descriptions of the bindings that the program must supply and does not.
+    pub(super) missing: BTreeSet<String>,
+}
+
+pub(super) struct PlannedProcess {
+    /// The name of the process declaration.
+    pub(super) name: &'static str,
+    pub(super) id: Value,
+}
+
+/// A process's use of a variable. Overlapping claims put their processes on one node if one of them writes.
+pub(super) struct Claim {
+    pub(super) process: usize,
+    /// The entry that the process uses, or `None` if it may use any part of the variable.
+    pub(super) key: Option<Value>,
+    pub(super) is_written: bool,
+}
+
+/// A fault in the description of a cluster.
+pub(super) struct Fault {
+    #[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only a cluster file has lines"))]
+    pub(super) site: Site,
+    pub(super) message: String,
+}
+
+/// The part of a cluster's description that has a fault.
+#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only a cluster file has lines"))]
+pub(super) enum Site {
+    Name { node: usize },
+    Address { node: usize },
+    Process { node: usize, item: usize },
+    Resource(String),
+}
+
+impl From<Fault> for Error {
+    fn from(fault: Fault) -> Self {
+        Self::new(fault.message)
+    }
+}
+
+/// The position in the cluster of each process's node, or `None` for a process that no node runs.
+pub(super) type Placement = Vec<Option<usize>>;
+
+impl ResourceSettings {
+    /// The names of all settings.
+    pub(super) const ALL: &'static [&'static str] =
+        &["duration", "jitter", "drift_percent", "timeout", "concurrency", "capacity", "max_frame"];
+
+    /// Returns the name of each setting that is given, and `true` if its value is in range.
+    fn given(&self) -> impl Iterator<Item = (&'static str, bool)> {
+        let Self { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame } = self;
+        let validity = [
+            duration.map(|time| !time.is_zero()),
+            jitter.map(|_| true),
+            drift_percent.map(|_| true),
+            timeout.map(|time| !time.is_zero()),
+            concurrency.map(|count| count > 0),
+            capacity.map(|count| count > 0),
+            max_frame.map(|size| size > 0),
+        ];
+        Self::ALL.iter().zip(validity).filter_map(|(name, is_valid)| Some((*name, is_valid?)))
+    }
+}
+
+impl Plan {
+    /// Fails if the program does not supply a binding that the model leaves open.
+    pub(super) fn check_bindings(&self) -> Result<()> {
+        if self.missing.is_empty() {
+            return Ok(());
+        }
+        let lines: String = self.missing.iter().map(|line| format!("\n  {line}")).collect();
+        let help = "call these methods on `deployment()`, or call `.in_memory()` to run the macros as the checker does";
+        Err(Error::new(format!("the model leaves bindings open:{lines}\n{help}")))
+    }
+
+    /// Returns the process's name in messages, such as `server(1)`.
+    pub(super) fn describe(&self, process: usize) -> String {
+        let PlannedProcess { name, id } = &self.processes[process];
+        format!("{name}({id})")
+    }
+
+    /// Returns pairs of processes that must be on one node, each with the variable that they share.
+    fn ties(&self) -> Vec<(usize, usize, &'static str)> {
+        let mut ties = Vec::new();
+        for (variable, claims) in &self.claims {
+            let mut writers = BTreeMap::new();
+            for claim in claims.iter().filter(|claim| claim.is_written) {
+                writers.entry(claim.key.as_ref()).or_insert(claim.process);
+            }
+            for claim in claims {
+                let tie = |writer: &usize| (*writer, claim.process, *variable);
+                match (writers.get(&None), &claim.key) {
+                    (Some(writer), _) => ties.push(tie(writer)),
+                    (None, Some(key)) => ties.extend(writers.get(&Some(key)).map(tie)),
+                    (None, None) => ties.extend(writers.values().map(tie)),
+                }
+            }
+        }
+        ties.retain(|(first, second, _)| first != second);
+        ties
+    }
+
+    /// Returns the smallest groups of processes that can be on separate nodes, in the order of their first processes.
+    fn groups(&self) -> Vec<Vec<usize>> {
+        let mut parents: Vec<usize> = (0..self.processes.len()).collect();
+        let root = |parents: &[usize], mut process: usize| {
+            while parents[process] != process {
+                process = parents[process];
+            }
+            process
+        };
+        // A cluster file names processes by id, so it cannot separate processes that have the same one.
+        let mut first_with = BTreeMap::new();
+        let namesakes = self.processes.iter().enumerate().map(|(n, p)| (*first_with.entry(&p.id).or_insert(n), n));
+        for (first, second) in self.ties().into_iter().map(|(first, second, _)| (first, second)).chain(namesakes) {
+            let (first, second) = (root(&parents, first), root(&parents, second));
+            parents[first.max(second)] = first.min(second);
+        }
+        let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for process in 0..parents.len() {
+            groups.entry(root(&parents, process)).or_default().push(process);
+        }
+        groups.into_values().collect()
+    }
+
+    /// Returns one node on 127.0.0.1 for each group, with consecutive ports from `base_port`, or all with port 0.
+    pub(super) fn loopback(&self, base_port: u16) -> Result<Vec<NodeSpec>> {
+        let groups = self.groups();
+        let mut names = BTreeSet::new();
+        let mut nodes = Vec::new();
+        for (n, group) in groups.iter().enumerate() {
+            let port = u16::try_from(if base_port == 0 { 0 } else { usize::from(base_port) + n }).map_err(|_| {
+                Error::new(format!("{} nodes do not fit above port {base_port}: choose a lower one", groups.len()))
+            })?;
+            let mut name = self.node_name(group);
+            while !names.insert(name.clone()) {
+                name = format!("{name}-{n}");
+            }
+            let mut seen = BTreeSet::new();
+            let ids = group.iter().map(|process| self.processes[*process].id.clone());
+            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+            nodes.push(NodeSpec::new(name, address, ids.filter(|id| seen.insert(id.clone()))));
+        }
+        Ok(nodes)
+    }
+
+    /// Names a node after its first process: `server-1`, or `server` if the node runs all instances of `server`.
+    fn node_name(&self, group: &[usize]) -> String {
+        let PlannedProcess { name, id } = &self.processes[group[0]];
+        let is_here = |(n, process): (usize, &PlannedProcess)| process.name != *name || group.binary_search(&n).is_ok();
+        if self.processes.iter().enumerate().all(is_here) {
+            return (*name).to_owned();
+        }
+        let id = id.to_string();
+        let words = id.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+        words.fold((*name).to_owned(), |name, word| format!("{name}-{word}"))
+    }
+
+    /// Returns the processes that an item of [`NodeSpec::processes`] selects.
+    fn select(&self, item: &Value) -> Vec<usize> {
+        let all = |is_selected: &dyn Fn(&PlannedProcess) -> bool| -> Vec<usize> {
+            (0..self.processes.len()).filter(|n| is_selected(&self.processes[*n])).collect()
+        };
+        let mut found = all(&|process| process.id == *item);
+        if let (Value::Str(text), true) = (item, found.is_empty()) {
+            found = all(&|process| process.id.to_string() == **text);
+            if found.is_empty() {
+                found = all(&|process| process.name == &**text);
+            }
+        }
+        found
+    }
+
+    /// Checks the description of a cluster against the model, and returns the node of each process.
+    pub(super) fn place(&self, nodes: &[NodeSpec], settings: &Settings) -> Result<Placement, Fault> {
+        check_nodes(nodes)?;
+        self.check_resources(settings)?;
+        let mut sites: Vec<Option<(usize, usize)>> = vec![None; self.processes.len()];
+        for (node, spec) in nodes.iter().enumerate() {
+            for (item, id) in spec.processes.iter().enumerate() {
+                let fault = |message| Fault { site: Site::Process { node, item }, message };
+                let selected = self.select(id);
+                if selected.is_empty() {
+                    let known = list(self.processes.iter().map(|process| &process.id));
+                    return Err(fault(format!(
+                        "the model has no process {id} with these constants; its ids are {known}"
+                    )));
+                }
+                for process in selected {
+                    if let Some((other, _)) = sites[process].replace((node, item)).filter(|(other, _)| *other != node) {
+                        let (process, other) = (self.describe(process), &nodes[other].name);
+                        return Err(fault(format!("the process `{process}` is already on the node `{other}`")));
+                    }
+                }
+            }
+        }
+        for (first, second, variable) in self.ties() {
+            let (node, item) = match (sites[first], sites[second]) {
+                (Some((one, _)), Some((other, _))) if one == other => continue,
+                (_, Some(site)) | (Some(site), None) => site,
+                (None, None) => continue,
+            };
+            let message = format!(
+                "`{}` and `{}` share the variable `{variable}`, so they must be on one node: list them together, or \
+                 supply a resource for the variable with a `bind_` method",
+                self.describe(first),
+                self.describe(second),
+            );
+            return Err(Fault { site: Site::Process { node, item }, message });
+        }
+        Ok(sites.into_iter().map(|site| site.map(|(node, _)| node)).collect())
+    }
+
+    fn check_resources(&self, settings: &Settings) -> Result<(), Fault> {
+        for (name, given) in &settings.resources {
+            let fault = |message| Fault { site: Site::Resource(name.clone()), message };
+            let Some(known) = self.resources.get(name.as_str()) else {
+                let known = list(self.resources.keys());
+                return Err(fault(format!("`{name}` is not a resource with settings; those are {known}")));
+            };
+            for (setting, is_valid) in given.given() {
+                if !known.contains(setting) {
+                    return Err(fault(format!("`{name}` has no setting `{setting}`; it has {}", list(known))));
+                }
+                if !is_valid {
+                    return Err(fault(format!("the setting `{setting}` of `{name}` must be greater than 0")));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the process that receives at each index of the link over `variable`.
+    pub(super) fn receivers(&self, variable: &str) -> BTreeMap<Value, usize> {
+        let mut receivers = self.inboxes.get(variable).cloned().unwrap_or_default();
+        for process in self.members.get(variable).into_iter().flatten() {
+            receivers.entry(self.processes[*process].id.clone()).or_insert(*process);
+        }
+        receivers
+    }
+}
+
+/// Checks that the nodes have distinct addresses, and distinct names that are safe in file names.
+fn check_nodes(nodes: &[NodeSpec]) -> Result<(), Fault> {
+    let (mut names, mut addresses) = (BTreeSet::new(), BTreeMap::new());
+    for (node, NodeSpec { name, address, .. }) in nodes.iter().enumerate() {
+        let is_valid = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+        if !is_valid || name.is_empty() || name.starts_with(['.', '-']) {
+            let message = format!("{name:?} is not a node name: use ASCII letters and digits, with `-`, `_` or `.`");
+            return Err(Fault { site: Site::Name { node }, message });
+        }
+        if !names.insert(name) {
+            return Err(Fault { site: Site::Name { node }, message: format!("there are two nodes named `{name}`") });
+        }
+        if let Some(other) = addresses.insert(address.to_string(), name).filter(|_| address.port() != 0) {
+            let message = format!("the nodes `{other}` and `{name}` both have the address {address}");
+            return Err(Fault { site: Site::Address { node }, message });
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,156 @@
+//! The `main` function of a generated node: its command line, logging, signals and metrics.
+
+mod arguments;
+mod console;
+mod prometheus;
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use self::arguments::Command;
+use super::cluster::{file, Cluster};
+use super::error::{list, Error, Result};
+use super::node::NodeHandle;
+use super::wiring::{Console, Wiring};
+use super::Deployment;
+use crate::exec::node::process;
+use crate::{host, logging};
+
+impl<M: Wiring> Deployment<M> {
+    /// Runs the program as its command line says, and returns its exit code. Requires the Cargo feature `deploy`.
+    ///
+    /// | Command line | Effect |
+    /// | --- | --- |
+    /// | `[--data DIR]` | runs all nodes in this process |
+    /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
+    /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
+    ///
+    /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut the
+    /// node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies that
+    /// no service handles are JSON lines on standard input and output.
+    ///
+    /// The exit code is 0 after a graceful shutdown, 1 after a failure, and 2 for a wrong command line.
+    ///
+    /// # Panics
+    /// Panics if called inside a tokio runtime.
+    #[must_use]
+    pub fn main(&self) -> ExitCode {
+        let report = |error: Error, code: u8| {
+            let _ = writeln!(io::stderr(), "error: {error}");
+            ExitCode::from(code)
+        };
+        match Command::parse(std::env::args_os().skip(1)) {
+            Ok(command) => self.execute(command).map_or_else(|error| report(error, 1), |()| ExitCode::SUCCESS),
+            Err(error) => report(error, 2),
+        }
+    }
+
+    fn execute(&self, command: Command) -> Result<()> {
+        logging::init();
+        let runtime = || tokio::runtime::Builder::new_multi_thread().enable_all().build();
+        match command {
+            Command::Help => print(&format!("Runs the nodes of the model `{}`.\n\n{}", M::NAME, arguments::USAGE)),
+            Command::PrintCluster { base_port } => {
+                let cluster = self.loopback(base_port)?;
+                self.check(&cluster)?;
+                print(&file::print::<M>(&cluster)?)
+            }
+            Command::All { data } => {
+                // Declared first, so that the directory is removed after the runtime has stopped.
+                let scratch = ScratchDirectory::new()?;
+                runtime()?.block_on(self.run_all(data.as_deref().unwrap_or(&scratch.0)))
+            }
+            Command::Node { cluster, node, data } => runtime()?.block_on(self.run_one(&cluster, node, data)),
+        }
+    }
+
+    async fn run_all(&self, data: &Path) -> Result<()> {
+        let (cluster, console) = (self.loopback(0)?.data(data), Console::default());
+        let mut running = self.start_all_with(&cluster, Some(&console)).await?;
+        console::attach(console, running.run()).await.map(drop)
+    }
+
+    async fn run_one(&self, path: &Path, name: Option<String>, data: Option<PathBuf>) -> Result<()> {
+        // From here on, signals no longer kill the process, which may spend a while on recovery.
+        let (shutdown, hangups) = (process::shutdown_signal(), process::Hangups::new());
+        let mut cluster = self.load(path)?;
+        let name = name.map_or_else(|| own_name(&cluster), Ok)?;
+        let position = cluster.position(&name)?;
+        let spec = &mut cluster.nodes[position];
+        spec.data = data.or(spec.data.take());
+        if let Some(address) = spec.metrics {
+            prometheus::serve(address).await?;
+        }
+        let console = Console::default();
+        let mut node = self.start_with(&cluster, &name, Some(&console)).await?;
+        process::notify_ready();
+        let handle = node.handle();
+        tokio::select! {
+            ended = console::attach(console, node.run_until(shutdown)) => ended.map(drop),
+            never = self.reload_on(hangups, path, &handle) => match never {},
+        }
+    }
+
+    /// Updates the peers of `node` from the cluster file whenever the process receives `SIGHUP`.
+    async fn reload_on(
+        &self,
+        mut hangups: process::Hangups,
+        path: &Path,
+        node: &NodeHandle<M::Constants>,
+    ) -> std::convert::Infallible {
+        let reload = || {
+            let cluster = self.load(path)?;
+            if M::identify(&cluster.constants)? != node.core.identity {
+                return Err(Error::new("the constants change only when all nodes restart"));
+            }
+            node.update_peers(&cluster)
+        };
+        loop {
+            hangups.next().await;
+            match reload() {
+                Ok(()) => tracing::info!("updated the peers from {}", path.display()),
+                Err(error) => tracing::error!("keeping the current peers: {error}"),
+            }
+        }
+    }
+}
+
+fn print(text: &str) -> Result<()> {
+    match io::stdout().write_all(text.as_bytes()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Returns the node's name from `MPCAL_NODE`, or else the node that is named like this machine.
+fn own_name<C>(cluster: &Cluster<C>) -> Result<String> {
+    if let Some(name) = std::env::var_os("MPCAL_NODE").filter(|name| !name.is_empty()) {
+        return Ok(name.to_string_lossy().into_owned());
+    }
+    let from_kernel = || std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
+    let host = std::env::var("HOSTNAME").ok().or_else(from_kernel).or_else(|| std::env::var("COMPUTERNAME").ok());
+    let host = host.as_deref().unwrap_or_default().trim();
+    let named = |wanted: &str| cluster.names().find(|name| name.eq_ignore_ascii_case(wanted));
+    named(host).or_else(|| named(host.split('.').next()?)).map(str::to_owned).ok_or_else(|| {
+        let nodes = list(cluster.names());
+        Error::new(format!(
+            "no node is named like this host, `{host}`: pass `--node` or set `MPCAL_NODE` to one of {nodes}"
+        ))
+    })
+}
+
+/// The path of a directory for logs that need not outlive the program. A node creates the directory if it needs one.
+struct ScratchDirectory(PathBuf);
+
+impl ScratchDirectory {
+    fn new() -> Result<Self> {
+        Ok(Self(std::env::temp_dir().join(format!("mpcal-{:016x}", host::unique()?))))
+    }
+}
+
+impl Drop for ScratchDirectory {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}

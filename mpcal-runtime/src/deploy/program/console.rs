@@ -1,0 +1,100 @@
+//! Requests and replies as JSON lines on standard input and output, for a model that no Rust code serves.
+//!
+//! An input line is a request, which goes to the first process that reads requests. A word before the request selects
+//! another queue by process id, by parameter, or by both, as in `2.requests`. If several processes write replies, each
+//! output line starts with the process's id.
+
+use std::future::{pending, Future};
+use std::io::{self, BufRead, Write};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::mpsc::{channel, Receiver};
+
+use crate::deploy::error::{list, Error, Result};
+use crate::deploy::json;
+use crate::deploy::wiring::{Console, Port};
+use crate::host::{self, Boxed};
+use crate::value::Value;
+
+/// The time for which replies are still awaited after the nodes have stopped.
+const LAST_REPLIES: Duration = Duration::from_millis(20);
+
+/// Serves the console until `running` completes, and returns its result.
+pub(super) async fn attach<T>(console: Console, running: impl Future<Output = T>) -> T {
+    let ports = &console.0.into_inner();
+    let replies: Vec<_> = ports.iter().filter_map(Port::replies).collect();
+    let show = |id: &Value, reply: &Value| {
+        let prefix = if replies.len() > 1 { format!("{} ", json::key_text(id)) } else { String::new() };
+        // The node keeps running if nothing reads its output.
+        let _ = writeln!(io::stdout(), "{prefix}{}", json::write(reply));
+    };
+    let print = join_all(replies.iter().map(|(id, queue)| async move {
+        loop {
+            show(id, &queue.receive().await);
+        }
+    }));
+    let serve = async {
+        tokio::join!(print, submit_lines(ports));
+        pending().await
+    };
+    let result = tokio::select! {
+        result = running => result,
+        never = serve => never,
+    };
+    let last = replies.iter().map(|(id, queue)| async move {
+        while let Ok(reply) = host::timeout(LAST_REPLIES, queue.receive()).await {
+            show(id, &reply);
+        }
+    });
+    join_all(last).await;
+    result
+}
+
+/// Submits each line of standard input as a request. A malformed line is logged and skipped.
+async fn submit_lines(ports: &[Port]) {
+    if ports.iter().all(|port| port.replies().is_some()) {
+        return;
+    }
+    let mut lines = read_lines();
+    while let Some(line) = lines.recv().await {
+        match parse(ports, line.trim()) {
+            Ok(submit) => submit.await,
+            Err(error) => tracing::warn!("ignoring the request {line:?}: {error}"),
+        }
+    }
+}
+
+/// Returns the lines of standard input that are not blank.
+fn read_lines() -> Receiver<String> {
+    let (sender, receiver) = channel(1);
+    // With tokio's `stdin`, the program could not exit until the next line arrives.
+    std::thread::spawn(move || {
+        let lines = io::stdin().lock().split(b'\n').map_while(Result::ok);
+        let mut lines = lines.map(|line| String::from_utf8_lossy(&line).into_owned());
+        lines.all(|line| line.trim().is_empty() || sender.blocking_send(line).is_ok());
+    });
+    receiver
+}
+
+/// Parses a line, and returns the future that submits its request.
+fn parse(ports: &[Port], line: &str) -> Result<Boxed<()>> {
+    let (target, request) = match (serde_json::from_str(line), line.split_once(char::is_whitespace)) {
+        (Err(_), Some((target, rest))) if !line.starts_with(['{', '[', '"']) => {
+            (Some(target), serde_json::from_str(rest))
+        }
+        (whole, _) => (None, whole),
+    };
+    let request = request.map_err(|error| Error::new(format!("it is not JSON: {error}")))?;
+    let mut known = Vec::new();
+    for port in ports {
+        let Port::Requests { id, parameter, queue } = port else { continue };
+        let id = json::key_text(id);
+        let both = format!("{id}.{parameter}");
+        if target.is_none_or(|target| [id.as_str(), *parameter, both.as_str()].contains(&target)) {
+            return queue.submit(&request);
+        }
+        known.push(both);
+    }
+    Err(Error::new(format!("there is no such process or parameter here; the queues are {}", list(known))))
+}

@@ -1,0 +1,363 @@
+//! Started nodes and clusters: waiting for them, changing their peers, and shutting them down.
+
+use std::any::Any;
+use std::future::{pending, ready, Future};
+use std::ops::Deref;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{join_all, try_join_all};
+use tokio::task::JoinSet;
+
+use super::cluster::Cluster;
+use super::error::{Error, Result};
+use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
+use crate::exec::driver::Counters;
+use crate::exec::node::{process, Node};
+use crate::host;
+use crate::resource::Monitor;
+use crate::value::Data;
+
+/// The time that a node's services get to pass on the last replies after the node has stopped.
+const SERVICE_GRACE: Duration = Duration::from_millis(100);
+
+/// The time for which a node whose archetypes have ended still acknowledges the messages that they consumed.
+const LINGER: Duration = Duration::from_millis(20);
+
+/// The tasks and resources of a started node, without the model's types.
+pub(super) struct Tasks {
+    pub(super) core: Arc<NodeCore>,
+    pub(super) node: Node,
+    pub(super) services: JoinSet<Result<()>>,
+    pub(super) _monitor: Monitor,
+}
+
+impl Drop for Tasks {
+    fn drop(&mut self) {
+        self.core.stop.stop();
+        // The guard is released first, because dropping a handle of the program may call back into the node.
+        let resources = std::mem::take(&mut *self.core.resources.lock());
+        drop(resources);
+    }
+}
+
+/// Waits until all `services` have returned, or one has failed.
+async fn join_services(services: &mut JoinSet<Result<()>>) -> Result<()> {
+    while let Some(ended) = services.join_next().await {
+        ended.unwrap_or_else(|panic| Err(Error::new(format!("a service failed: {panic}"))))?;
+    }
+    Ok(())
+}
+
+impl Tasks {
+    async fn join(&mut self) -> Result<Counters> {
+        let Self { core, node, services, .. } = self;
+        let archetypes = async {
+            let counters = node.join().await?;
+            // A node without processes exists for its services, so it runs until it is stopped.
+            if !core.placement.contains(&Some(core.index)) {
+                core.stop.stopped().await;
+            }
+            Ok(counters)
+        };
+        let failure = async {
+            join_services(services).await?;
+            pending().await
+        };
+        let outcome = tokio::select! {
+            biased;
+            ended = archetypes => ended,
+            failed = failure => failed,
+        };
+        outcome.inspect_err(|_| core.stop.stop())
+    }
+
+    async fn join_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        let stop = self.core.stop.clone();
+        let mut joined = pin!(self.join());
+        tokio::select! {
+            biased;
+            ended = &mut joined => return ended,
+            () = signal => stop.stop(),
+        }
+        joined.await
+    }
+
+    /// Waits until the node's messages are delivered and its calls have ended, or the time limit has passed.
+    async fn drain(&mut self) {
+        let limit = self.core.cluster.settings.drain;
+        let drains: Vec<_> = self.core.resources.lock().drains.iter().map(|drain| drain()).collect();
+        if host::timeout(limit, join_all(drains)).await.is_err() {
+            tracing::warn!(?limit, "shutting down with undelivered messages or unfinished calls");
+        }
+    }
+
+    /// Closes the log, which releases the last replies, and lets the services end.
+    async fn close(&mut self, outcome: Result<Counters>) -> Result<Counters> {
+        let closed = self.node.run_until(ready(())).await;
+        self.core.stop.stop();
+        let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
+        self.services.shutdown().await;
+        let mut counters = outcome?;
+        counters += closed?;
+        served.unwrap_or(Ok(())).map(|()| counters)
+    }
+
+    async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        let outcome = self.join_until(signal).await;
+        if outcome.is_ok() {
+            self.drain().await;
+            host::sleep(LINGER).await;
+        }
+        self.close(outcome).await
+    }
+}
+
+/// A started node. It dereferences to its [`NodeHandle`].
+///
+/// Dropping the node cancels its tasks and closes its port, which looks like a crash to its peers.
+pub struct RunningNode<C> {
+    handle: NodeHandle<C>,
+    tasks: Tasks,
+}
+
+impl<C> Deref for RunningNode<C> {
+    type Target = NodeHandle<C>;
+
+    fn deref(&self) -> &NodeHandle<C> {
+        &self.handle
+    }
+}
+
+impl<C: Any + Send + Sync> RunningNode<C> {
+    pub(super) fn new(tasks: Tasks) -> Self {
+        Self { handle: NodeHandle::new(&tasks.core), tasks }
+    }
+
+    /// Returns a handle that can be moved to another task.
+    #[must_use]
+    pub fn handle(&self) -> NodeHandle<C> {
+        self.handle.clone()
+    }
+
+    /// Returns the group of the node's archetypes, in which the program can spawn further ones.
+    pub fn archetypes(&mut self) -> &mut Node {
+        &mut self.tasks.node
+    }
+
+    /// Waits until every archetype has ended, and returns the sum of their statistics. The node's resources stay open.
+    ///
+    /// # Errors
+    /// Returns the first failure of an archetype, a service or the log.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn join(&mut self) -> Result<Counters> {
+        self.tasks.join().await
+    }
+
+    /// Waits until the node is stopped or a service fails.
+    pub(super) async fn wait_for_stop(&mut self) -> Result<()> {
+        let Tasks { core, services, .. } = &mut self.tasks;
+        tokio::select! {
+            biased;
+            () = core.stop.stopped() => Ok(()),
+            Err(error) = join_services(services) => Err(error),
+        }
+    }
+
+    /// Runs the node until its archetypes end or `signal` completes. Then waits until its peers have taken its
+    /// messages, closes its log and ends its services.
+    ///
+    /// # Errors
+    /// Returns the first failure of an archetype, a service or the log.
+    pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        self.tasks.run_until(signal).await
+    }
+
+    /// Reports readiness in the log and to systemd, and [runs](Self::run_until) the node until Ctrl-C or `SIGTERM`.
+    ///
+    /// # Errors
+    /// Returns the first failure of an archetype, a service or the log.
+    pub async fn run(&mut self) -> Result<Counters> {
+        let signal = process::shutdown_signal();
+        process::notify_ready();
+        self.tasks.node.call_ready_callbacks();
+        self.run_until(signal).await
+    }
+
+    /// Stops the archetypes, and shuts the node down [gracefully](Self::run_until).
+    ///
+    /// # Errors
+    /// Returns the first failure of an archetype, a service or the log.
+    pub async fn shut_down(mut self) -> Result<Counters> {
+        self.run_until(ready(())).await
+    }
+}
+
+impl<C: Any + Send + Sync> NodeHandle<C> {
+    /// Makes the node use the peers of `cluster`, in which other nodes may have been added, removed or moved.
+    ///
+    /// The node keeps its constants, settings and port.
+    ///
+    /// # Errors
+    /// Fails, and changes nothing, if `cluster` is invalid or gives this node other processes.
+    pub fn update_peers(&self, cluster: &Cluster<C>) -> Result<()> {
+        let core = &self.core;
+        let placement = core.plan.place(&cluster.nodes, &cluster.settings)?;
+        let own = Some(cluster.position(self.name())?);
+        if placement.iter().enumerate().any(|(process, node)| (*node == own) != core.is_local(process)) {
+            return Err(Error::new(format!("the processes of `{}` change only when it restarts", self.name())));
+        }
+        let addresses = addresses(&cluster.nodes, &placement);
+        core.resources.lock().address_books.iter_mut().for_each(|update| update(&addresses));
+        Ok(())
+    }
+}
+
+/// All nodes of a cluster, started in this operating-system process.
+pub struct RunningCluster<C> {
+    pub(super) cluster: Cluster<C>,
+    pub(super) nodes: Vec<RunningNode<C>>,
+}
+
+impl<C: Any + Send + Sync> RunningCluster<C> {
+    /// Returns the description of the cluster, in which each port 0 is replaced by the port that was chosen.
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster<C> {
+        &self.cluster
+    }
+
+    /// Returns the running nodes.
+    #[must_use]
+    pub fn nodes(&self) -> &[RunningNode<C>] {
+        &self.nodes
+    }
+
+    fn position(&self, name: &str) -> Result<usize> {
+        self.cluster.position(name)?;
+        let position = self.nodes.iter().position(|node| node.name() == name);
+        position.ok_or_else(|| Error::new(format!("the node `{name}` was taken out of the cluster")))
+    }
+
+    /// Returns the node `name`.
+    ///
+    /// # Errors
+    /// Fails if there is no such node.
+    pub fn node(&mut self, name: &str) -> Result<&mut RunningNode<C>> {
+        self.position(name).map(|position| &mut self.nodes[position])
+    }
+
+    /// Takes the node `name` out, so that the caller can shut it down or drop it.
+    ///
+    /// # Errors
+    /// Fails if there is no such node.
+    pub fn take(&mut self, name: &str) -> Result<RunningNode<C>> {
+        self.position(name).map(|position| self.nodes.remove(position))
+    }
+
+    /// Adds a node, such as one that was [taken](Self::take) out and started again.
+    pub fn insert(&mut self, node: RunningNode<C>) {
+        self.nodes.push(node);
+    }
+
+    /// Returns the handle of the process `id`. `H` is the generated handle type of its declaration.
+    ///
+    /// # Errors
+    /// Fails if no node runs the process.
+    pub fn process<H: ProcessHandle<Constants = C>>(&self, id: impl Into<H::Id>) -> Result<H> {
+        let id = id.into().to_value();
+        let found = self.nodes.iter().find_map(|node| node.find(&id));
+        found.ok_or_else(|| Error::new(format!("no node runs the process `{}({id})`", H::NAME)))
+    }
+
+    /// Returns the handles of all instances of one process declaration. `H` is its generated handle type.
+    #[must_use]
+    pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
+        self.nodes.iter().flat_map(|node| node.processes()).collect()
+    }
+
+    /// Waits until all archetypes have ended, and returns the sum of their statistics.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn join(&mut self) -> Result<Counters> {
+        self.join_nodes(|_| true).await
+    }
+
+    /// Waits until the archetypes have ended on each node that runs an instance of one process declaration, and returns
+    /// the sum of their statistics. `H` is the declaration's generated handle type.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn join_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
+        self.join_nodes(|node| !node.processes::<H>().is_empty()).await
+    }
+
+    async fn join_nodes(&mut self, is_awaited: impl Fn(&NodeHandle<C>) -> bool) -> Result<Counters> {
+        let (awaited, others): (Vec<_>, Vec<_>) = self.nodes.iter_mut().partition(|node| is_awaited(node));
+        let failure = async {
+            try_join_all(others.into_iter().map(named_join)).await?;
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            failed = failure => failed,
+            ended = try_join_all(awaited.into_iter().map(named_join)) => ended.map(sum),
+        }
+    }
+
+    /// Runs the nodes until all archetypes end, one node fails or `signal` completes. Then closes the nodes' logs.
+    ///
+    /// The nodes do not wait for undelivered messages, because their receivers have stopped too.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
+        let stop = || handles.iter().for_each(NodeHandle::stop);
+        let outcome = {
+            let mut joined = pin!(self.join());
+            tokio::select! {
+                biased;
+                ended = &mut joined => ended,
+                () = signal => {
+                    stop();
+                    joined.await
+                }
+            }
+        };
+        stop();
+        let closed = join_all(self.nodes.iter_mut().map(|node| node.tasks.close(Ok(Counters::default())))).await;
+        std::iter::once(outcome).chain(closed).collect::<Result<_>>().map(sum)
+    }
+
+    /// Reports readiness, and [runs](Self::run_until) the nodes until Ctrl-C or `SIGTERM`.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn run(&mut self) -> Result<Counters> {
+        let signal = process::shutdown_signal();
+        process::notify_ready();
+        self.run_until(signal).await
+    }
+
+    /// Stops the archetypes of all nodes, and closes their logs.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn shut_down(mut self) -> Result<Counters> {
+        self.run_until(ready(())).await
+    }
+}
+
+async fn named_join<C: Any + Send + Sync>(node: &mut RunningNode<C>) -> Result<Counters> {
+    node.join().await.map_err(|error| error.about(format!("node `{}`", node.name())))
+}
+
+fn sum(all: Vec<Counters>) -> Counters {
+    let mut total = Counters::default();
+    all.into_iter().for_each(|counters| total += counters);
+    total
+}

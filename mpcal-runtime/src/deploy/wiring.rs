@@ -1,0 +1,419 @@
+//! The interface between a deployment and the code that is generated for it. This module is not public API.
+//!
+//! The generated [`Wiring::wire`] reads like hand-written wiring: it visits each process, asks for a resource for each
+//! parameter, and spawns the archetype. It runs in two modes. A *survey* opens nothing, and records what each process
+//! needs. When a node *starts*, the same code opens the resources of that node's processes and skips the others.
+
+mod adapters;
+mod locals;
+mod standard;
+mod variables;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use self::adapters::Unopened;
+pub use self::locals::DurableLocals;
+#[cfg(feature = "deploy")]
+pub(super) use self::standard::Port;
+pub(super) use self::standard::{service_factory, Console, ServiceFactory};
+pub use self::variables::Variable;
+use super::cluster::ResourceSettings;
+use super::error::{Error, Result};
+use super::node::{NodeCore, Target, FINAL_STATE};
+use super::plan::{Claim, Plan, PlannedProcess};
+pub use crate::__deployment as deployment;
+pub use crate::__handle as handle;
+use crate::base::identity::Identity;
+use crate::exec::archetype::{Archetype, Model};
+use crate::exec::driver::Driver;
+use crate::exec::node::Node;
+use crate::exec::stepper::Stepper;
+pub use crate::resource::{Delivery, InputSender, OutputReceiver};
+pub use crate::standard::ClientHandle;
+use crate::standard::Own;
+pub use crate::txn::binding::erased::Erased;
+use crate::txn::mapping::MappingMacro;
+use crate::value::{Atom, Data, Eval, Str, Value};
+
+/// A model with generated wiring. It is implemented for the model's `Variables`, which supply the initial values.
+pub trait Wiring: Model<Constants: Any + Clone> {
+    /// The name of the model.
+    const NAME: &'static str;
+
+    /// Returns the constants of the model's configuration, or `None` if it lacks one that production uses.
+    fn checked() -> Option<Self::Constants>;
+
+    /// Reads the constants from `source`. A constant that `source` lacks has its value in `base`.
+    fn constants(source: &mut impl ConstantSource, base: Option<&Self::Constants>) -> Result<Self::Constants>;
+
+    /// Checks the model's assumptions, and returns the identity of a cluster with these constants.
+    fn identify(constants: &Self::Constants) -> Eval<Identity>;
+
+    /// Visits each archetype instance.
+    fn wire(&self, constants: &Arc<Self::Constants>, node: &mut NodeWiring<'_>) -> Result<()>;
+}
+
+/// A source of the values of constants, such as a cluster file.
+pub trait ConstantSource {
+    /// Returns the value of the constant `name`, which is `base` by default.
+    fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T>;
+
+    /// Returns the value of a constant that only Rust code can give.
+    fn operator<T: Clone>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
+        let missing = || Error::new(format!("the constant `{name}` is an operator: supply it with `.constants(…)`"));
+        base.cloned().ok_or_else(missing)
+    }
+}
+
+/// The index type of a resource for a parameter that a process with an id of the type `I` uses only at `self`.
+#[diagnostic::on_unimplemented(message = "the resource has the index type `{Self}`, but must have `{I}` or no index")]
+pub trait OwnIndex<I: Data>: Data {
+    /// Gives `resource` the index type `I`.
+    fn erase<T: MappingMacro<Index = Self>>(id: I, resource: T) -> Erased<I, T::Read, T::Write>;
+}
+
+impl<I: Data> OwnIndex<I> for () {
+    fn erase<T: MappingMacro<Index = ()>>(id: I, resource: T) -> Erased<I, T::Read, T::Write> {
+        Erased::new(Own::new(id, resource))
+    }
+}
+
+macro_rules! own_index {
+    ($($index:ty),*) => {$(
+        impl OwnIndex<$index> for $index {
+            fn erase<T: MappingMacro<Index = Self>>(_: Self, resource: T) -> Erased<Self, T::Read, T::Write> {
+                Erased::new(resource)
+            }
+        }
+    )*};
+}
+
+own_index!(i64, Str, Atom, Value);
+
+/// The closure of a `bind_` method, without the types of the constants and of the process id.
+pub(super) type Binder<I, R, W> = Box<dyn Fn(&Arc<NodeCore>, &Target) -> Result<Erased<I, R, W>> + Send + Sync>;
+
+/// The parts of the wiring that the program supplies.
+#[derive(Clone, Default)]
+pub(super) struct Bindings {
+    /// The [`Binder`] of each `bind_` method that was called.
+    pub(super) binders: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
+    /// The [`ServiceFactory`] of each `call_` method that was called.
+    pub(super) services: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
+    /// `true` if a parameter without a binding runs its mapping macro in memory.
+    pub(super) is_in_memory: bool,
+}
+
+/// A node that is starting.
+pub(super) struct Start<'a> {
+    pub(super) core: &'a Arc<NodeCore>,
+    /// The functions that spawn the archetypes which were created so far.
+    pub(super) spawns: &'a mut Vec<Spawn>,
+    /// The console, if there is one, and the process declarations whose requests Rust code serves instead.
+    pub(super) console: Option<(&'a Console, &'a [&'static str])>,
+}
+
+type Spawn = Box<dyn FnOnce(&mut Node)>;
+
+pub(super) enum Mode<'a> {
+    Survey(&'a mut Plan),
+    Start(Start<'a>),
+}
+
+/// The receiver of the generated wiring.
+pub struct NodeWiring<'a> {
+    mode: Mode<'a>,
+    bindings: &'a Bindings,
+    /// The number of processes that were visited so far.
+    count: usize,
+}
+
+impl<'a> NodeWiring<'a> {
+    pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
+        Self { mode, bindings, count: 0 }
+    }
+
+    /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
+    pub fn process(&mut self, name: &'static str, id: &impl Data) -> Option<ProcessWiring<'_, 'a>> {
+        let (position, id) = (self.count, id.to_value());
+        self.count += 1;
+        match &mut self.mode {
+            Mode::Survey(plan) => plan.processes.push(PlannedProcess { name, id: id.clone() }),
+            Mode::Start(start) if !start.core.is_local(position) => return None,
+            Mode::Start(_) => {}
+        }
+        Some(ProcessWiring { node: self, position, name, id })
+    }
+}
+
+/// The wiring of one process.
+pub struct ProcessWiring<'p, 'a> {
+    node: &'p mut NodeWiring<'a>,
+    position: usize,
+    name: &'static str,
+    id: Value,
+}
+
+impl<'a> ProcessWiring<'_, 'a> {
+    /// Starts to describe the `ref` parameter `name`.
+    pub fn parameter<I, R, W>(&mut self, name: &'static str) -> Parameter<'_, 'a, I, R, W> {
+        let target = Target { process: self.position, parameter: name, binding: name, variable: None, is_joint: false };
+        let usage = Usage { target, name: self.name, id: self.id.clone(), keys: None, is_written: false };
+        Parameter { node: self.node, usage, types: PhantomData }
+    }
+
+    /// Runs an archetype whose label and local variables are lost in a crash.
+    pub fn spawn<A: Archetype>(self, archetype: A) {
+        self.drive(Stepper::new(archetype));
+    }
+
+    /// Runs an archetype whose label and local variables survive a crash.
+    pub fn spawn_durable<A: Archetype>(self, archetype: A) -> Result<()> {
+        if let Mode::Start(start) = &self.node.mode {
+            let name = format!("{}({})", archetype.name(), self.id);
+            let stepper = Stepper::durable(archetype, &start.core.wal()?, &name)?;
+            self.drive(stepper);
+        }
+        Ok(())
+    }
+
+    fn drive<A: Archetype>(self, stepper: Stepper<A>) {
+        if let Mode::Start(start) = &mut self.node.mode {
+            let (core, process) = (start.core.clone(), self.position);
+            start.spawns.push(Box::new(move |node| {
+                core.provide(process, FINAL_STATE, Arc::new(node.drive(Driver::of(stepper))));
+            }));
+        }
+    }
+}
+
+/// A process's use of one parameter.
+struct Usage {
+    target: Target,
+    /// The name of the process declaration.
+    name: &'static str,
+    id: Value,
+    /// The values of the first index that the process uses, or `None` if they are known only when it runs.
+    keys: Option<Vec<Value>>,
+    is_written: bool,
+}
+
+impl Usage {
+    /// Returns the name under which the processes of a node share the parameter's variable, and the log stores it.
+    fn storage_name(&self) -> String {
+        self.target.variable.map_or_else(|| self.own_name(), str::to_owned)
+    }
+
+    /// Returns a name that no other process or parameter has.
+    fn own_name(&self) -> String {
+        format!("{}({}).{}", self.name, self.id, self.target.parameter)
+    }
+
+    /// Records that the process uses a variable in the memory of its node.
+    fn claim(&self, plan: &mut Plan) {
+        let Some(variable) = self.target.variable else { return };
+        let claim = |key| Claim { process: self.target.process, key, is_written: self.is_written };
+        let claims = plan.claims.entry(variable).or_default();
+        match &self.keys {
+            Some(keys) => claims.extend(keys.iter().cloned().map(Some).map(claim)),
+            None => claims.push(claim(None)),
+        }
+    }
+
+    /// Records that the cluster may give these `settings` for the resource.
+    fn configurable(&self, plan: &mut Plan, settings: &[&'static str]) {
+        for name in self.target.setting_names() {
+            plan.resources.entry(name).or_default().extend(settings);
+        }
+    }
+
+    /// Records a use of the variable's in-memory mapping macro, or that the program must call `method` instead.
+    fn require(&self, plan: &mut Plan, bindings: &Bindings, mapping: &str, method: &str) {
+        let Target { parameter, binding, variable, .. } = &self.target;
+        if bindings.is_in_memory {
+            plan.undivided.extend(*variable);
+        } else {
+            let subject = format!("`{parameter}` of the process `{}` is mapped via `{mapping}`", self.name);
+            plan.missing.insert(format!("{subject}: `.{method}_{binding}(…)`"));
+        }
+    }
+}
+
+/// A `ref` parameter with the index type `I`, the read type `R` and the write type `W`.
+///
+/// The first methods describe the parameter. Each of the others chooses a default resource, and returns that or the
+/// program's own.
+#[must_use]
+pub struct Parameter<'p, 'a, I, R, W> {
+    node: &'p mut NodeWiring<'a>,
+    usage: Usage,
+    types: PhantomData<(I, R, W)>,
+}
+
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Gives the `NAME` of the parameter's `bind_NAME` method, which by default is the parameter's name.
+    pub fn bound_as(mut self, binding: &'static str) -> Self {
+        self.usage.target.binding = binding;
+        self
+    }
+
+    /// Names the global variable that the process passes.
+    pub fn over(mut self, variable: &'static str) -> Self {
+        self.usage.target.variable = Some(variable);
+        self
+    }
+
+    /// Declares that the process changes the variable.
+    pub fn written(mut self) -> Self {
+        self.usage.is_written = true;
+        self
+    }
+
+    /// Declares that the process uses no entry of the variable, except those that are declared with `at`.
+    pub fn nowhere(mut self) -> Self {
+        self.usage.keys.get_or_insert_default();
+        self
+    }
+
+    /// Declares one of the entries that the process uses. For a link, these are the inboxes that it reads.
+    pub fn at(mut self, key: &impl Data) -> Self {
+        let (keys, key) = (self.usage.keys.get_or_insert_default(), key.to_value());
+        if !keys.contains(&key) {
+            keys.push(key);
+        }
+        self
+    }
+
+    /// Declares an entry whose index may have no value. The process cannot use such an entry without failing.
+    pub fn try_at<K: Data>(self, key: impl FnOnce() -> Eval<K>) -> Self {
+        match key() {
+            Ok(key) => self.at(&key),
+            Err(_) => self.nowhere(),
+        }
+    }
+
+    /// Binds a parameter whose mapping macro has no standard resource. `in_memory` runs the macro itself.
+    pub fn custom(
+        self,
+        mapping: &'static str,
+        in_memory: impl MappingMacro<Index = I, Read = R, Write = W>,
+    ) -> Result<Erased<I, R, W>> {
+        let bindings = self.node.bindings;
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.require(plan, bindings, mapping, "bind");
+            if bindings.is_in_memory {
+                usage.claim(plan);
+            }
+        };
+        self.bind(survey, |_, _| Ok(Erased::new(in_memory)))
+    }
+
+    /// Returns the program's resource if it supplies one. Otherwise calls `survey` or `open`, depending on the mode.
+    fn bind(
+        self,
+        survey: impl FnOnce(&Usage, &mut Plan),
+        open: impl FnOnce(&Usage, &Start<'_>) -> Result<Erased<I, R, W>>,
+    ) -> Result<Erased<I, R, W>> {
+        let Self { node, usage, .. } = self;
+        let binder = node.bindings.binders.get(usage.target.binding);
+        let opened = match (&mut node.mode, binder) {
+            (Mode::Survey(plan), None) => {
+                survey(&usage, plan);
+                Ok(Erased::new(Unopened::default()))
+            }
+            (Mode::Survey(plan), Some(_)) => {
+                usage.configurable(plan, ResourceSettings::ALL);
+                plan.members.entry(usage.target.channel()).or_default().insert(usage.target.process);
+                Ok(Erased::new(Unopened::default()))
+            }
+            (Mode::Start(start), None) => open(&usage, start),
+            (Mode::Start(start), Some(binder)) => {
+                let binder = binder.downcast_ref::<Binder<I, R, W>>();
+                binder.expect("a `bind_` method has the types of its parameters")(start.core, &usage.target)
+            }
+        };
+        opened.map_err(|error| error.about(format!("`{}` of `{}({})`", usage.target.parameter, usage.name, usage.id)))
+    }
+}
+
+/// Defines a model's deployment type, which wraps `Deployment` so that generated code can add methods to it.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __deployment {
+    ($name:ident) => {
+        impl ::std::ops::Deref for $name {
+            type Target = $crate::deploy::Deployment<Variables>;
+
+            fn deref(&self) -> &Self::Target {
+                &self.0
+            }
+        }
+
+        impl $name {
+            /// Replaces the constants of the model's configuration. A cluster file overrides single values.
+            #[must_use]
+            pub fn constants(self, constants: Constants) -> Self {
+                Self(self.0.constants(constants))
+            }
+
+            /// Runs the model's own mapping macros in memory wherever the program supplies no resource or call.
+            /// Processes that share such a variable must be on one node.
+            #[must_use]
+            pub fn in_memory(self) -> Self {
+                Self(self.0.in_memory())
+            }
+
+            /// Calls `prepare` whenever a node starts, before it opens any resource. It can register migrations.
+            #[must_use]
+            pub fn prepare(
+                self,
+                prepare: impl Fn(&$crate::deploy::NodeHandle<Constants>) -> $crate::deploy::Result<(), $crate::deploy::BoxError>
+                    + Send
+                    + Sync
+                    + 'static,
+            ) -> Self {
+                Self(self.0.prepare(prepare))
+            }
+
+            /// Runs `service` as a task of each node, until it returns or the node ends. An error stops the node.
+            #[must_use]
+            pub fn serve<T>(
+                self,
+                service: impl Fn($crate::deploy::NodeHandle<Constants>) -> T + Send + Sync + 'static,
+            ) -> Self
+            where
+                T: $crate::deploy::Task<()>,
+            {
+                Self(self.0.serve(service))
+            }
+        }
+    };
+}
+
+/// Defines the handle type of a process declaration: `rt::wiring::handle!(ServerHandle, "server", i64);`
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __handle {
+    ($name:ident, $process:literal, $id:ty) => {
+        impl ::std::ops::Deref for $name {
+            type Target = $crate::deploy::Process<Constants, $id>;
+
+            fn deref(&self) -> &Self::Target {
+                &self.0
+            }
+        }
+
+        impl $crate::deploy::ProcessHandle for $name {
+            type Constants = Constants;
+            type Id = $id;
+            const NAME: &'static str = $process;
+
+            fn new(process: $crate::deploy::Process<Constants, $id>) -> Self {
+                Self(process)
+            }
+        }
+    };
+}

@@ -1,0 +1,130 @@
+//! Archetypes with some durable local variables.
+//!
+//! Each such variable is a [`Durable`], which a step loads before it runs and stores if it changed the variable. The
+//! log therefore holds deltas, and nothing of the label or the other locals.
+
+use super::{Mode, ProcessWiring};
+use crate::base::error::StepResult;
+use crate::deploy::error::Result;
+use crate::exec::archetype::{Archetype, Fairness};
+use crate::resource::Durable;
+use crate::txn::mapping::MappingMacro;
+use crate::txn::section::Section;
+use crate::value::{Data, Schema, Value};
+
+/// An archetype together with the storage of its durable local variables.
+pub struct DurableLocals<A: Archetype> {
+    archetype: A,
+    locals: Vec<Box<dyn Local<A::State>>>,
+}
+
+/// A durable local variable in a state of the type `S`.
+trait Local<S>: Send {
+    fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
+
+    fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()>;
+}
+
+struct Field<S, T: Data> {
+    stored: Durable<T>,
+    of: fn(&mut S) -> &mut T,
+}
+
+impl<S, T: Data> Local<S> for Field<S, T> {
+    fn load(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
+        // The stored copy tracks its changes, which makes the next delta cheap.
+        *(self.of)(state) = self.stored.read(section, &())?;
+        Ok(())
+    }
+
+    fn store(&mut self, state: &mut S, section: &mut Section) -> StepResult<()> {
+        let value = (self.of)(state);
+        if *value == self.stored.read(section, &())? {
+            return Ok(());
+        }
+        self.stored.write(section, &(), value.clone())
+    }
+}
+
+impl<A: Archetype> DurableLocals<A> {
+    /// Wraps an archetype that is in its initial state.
+    pub fn new(archetype: A) -> Self {
+        Self { archetype, locals: Vec::new() }
+    }
+
+    /// Makes the local variable `name` durable, and recovers its value. `of` finds the variable in the state.
+    pub fn local<T: Data>(
+        mut self,
+        process: &ProcessWiring<'_, '_>,
+        name: &str,
+        of: fn(&mut A::State) -> &mut T,
+    ) -> Result<Self> {
+        if let Mode::Start(start) = &process.node.mode {
+            let name = format!("{}({}).{name}", self.archetype.name(), process.id);
+            let value = of(self.archetype.state_mut());
+            let stored = Durable::new(&start.core.wal()?, &name, value.clone())?;
+            *value = stored.load();
+            self.locals.push(Box::new(Field { stored, of }));
+        }
+        Ok(self)
+    }
+}
+
+impl<A: Archetype> Archetype for DurableLocals<A> {
+    type State = A::State;
+
+    fn name(&self) -> &'static str {
+        self.archetype.name()
+    }
+
+    fn process(&self) -> Value {
+        self.archetype.process()
+    }
+
+    fn label_of(state: &A::State) -> &'static str {
+        A::label_of(state)
+    }
+
+    fn labels() -> &'static [&'static str] {
+        A::labels()
+    }
+
+    fn fairness_of(state: &A::State, process: Fairness) -> Fairness {
+        A::fairness_of(state, process)
+    }
+
+    fn variables_of(state: &A::State) -> Vec<(&'static str, Value)> {
+        A::variables_of(state)
+    }
+
+    fn state_schema() -> Option<Schema> {
+        A::state_schema()
+    }
+
+    fn parameters(&self) -> Vec<(&'static str, Option<Value>)> {
+        self.archetype.parameters()
+    }
+
+    fn is_done(&self) -> bool {
+        self.archetype.is_done()
+    }
+
+    fn state(&self) -> &A::State {
+        self.archetype.state()
+    }
+
+    fn state_mut(&mut self) -> &mut A::State {
+        self.archetype.state_mut()
+    }
+
+    fn is_local(&self) -> bool {
+        // Any step may change a durable variable, and so needs a transaction.
+        false
+    }
+
+    fn step(&mut self, section: &mut Section) -> StepResult<()> {
+        self.locals.iter_mut().try_for_each(|local| local.load(self.archetype.state_mut(), section))?;
+        self.archetype.step(section)?;
+        self.locals.iter_mut().try_for_each(|local| local.store(self.archetype.state_mut(), section))
+    }
+}

@@ -1,0 +1,361 @@
+//! The default resources of the standard mapping macros.
+
+use std::any::TypeId;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use super::adapters::{adapt, AnyIndex};
+use super::{Erased, Parameter, Start, Usage};
+use crate::deploy::error::{Error, Result};
+use crate::deploy::plan::{Claim, Plan};
+use crate::deploy::Task;
+use crate::host::Boxed;
+use crate::resource::{input, output, Delivery, Each, Family, InputSender, OutputReceiver, Shared};
+use crate::standard::{
+    self, CallConfig, ClientHandle, Countdown, GrantorTimer, HolderTimer, LeaseConfig, NoCrash, Service,
+};
+use crate::txn::mapping::MappingMacro;
+use crate::value::opaque::readable;
+use crate::value::{Data, Value};
+
+/// The default duration of a timer.
+const TIMER: Duration = Duration::from_secs(1);
+
+/// The default number of queued requests or replies.
+const CAPACITY: usize = 1024;
+
+macro_rules! erased_claims {
+    ($($name:ident)*) => {$(
+        impl<I: Data, R: Data, W: Data> standard::$name for Erased<I, R, W> {}
+    )*};
+}
+
+erased_claims!(ReliableLink BoundedLink DurableLink LossyLink ReorderingLink Broadcast LossyBroadcast);
+erased_claims!(Timer Timeout FailureDetector Lease LeaseGrant Requests Replies Call Crash);
+
+/// The closure of a `call_` method, as a function that creates a node's service.
+pub(in crate::deploy) type ServiceFactory<A> = Box<dyn Fn(&CallConfig) -> Service<A> + Send + Sync>;
+
+pub(in crate::deploy) fn service_factory<A: Data, V: Data, T: Task<V>>(
+    call: impl Fn(A) -> T + Send + Sync + 'static,
+) -> ServiceFactory<A> {
+    let call = Arc::new(call);
+    Box::new(move |config| {
+        let call = call.clone();
+        Service::new(config, move |argument| {
+            let running = call(argument);
+            async move { running.await.map_err(|error| Error::of_user(&error)) }
+        })
+    })
+}
+
+/// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
+#[derive(Default)]
+pub(in crate::deploy) struct Console(pub(in crate::deploy) Mutex<Vec<Port>>);
+
+/// One end of a queue on the console.
+#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only `main` has a console"))]
+pub(in crate::deploy) enum Port {
+    Requests {
+        /// The id of the process that reads the requests.
+        id: Value,
+        parameter: &'static str,
+        queue: Box<dyn RequestPort>,
+    },
+    Replies {
+        /// The id of the process that writes the replies.
+        id: Value,
+        queue: Box<dyn ReplyPort>,
+    },
+}
+
+#[cfg(feature = "deploy")]
+impl Port {
+    /// Returns the process's id and its queue, or `None` if this is a queue of requests.
+    pub(in crate::deploy) fn replies(&self) -> Option<(&Value, &dyn ReplyPort)> {
+        match self {
+            Self::Replies { id, queue } => Some((id, &**queue)),
+            Self::Requests { .. } => None,
+        }
+    }
+}
+
+/// A queue of requests without its type.
+pub(in crate::deploy) trait RequestPort: Send + Sync {
+    /// Parses a request, and returns the future that submits it.
+    #[cfg(feature = "deploy")]
+    fn submit(&self, request: &serde_json::Value) -> Result<Boxed<()>>;
+}
+
+/// A queue of replies without its type.
+#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only `main` has a console"))]
+pub(in crate::deploy) trait ReplyPort: Send + Sync {
+    /// Waits for the next reply, whose opaque values are in their readable form.
+    fn receive(&self) -> Boxed<Value>;
+}
+
+impl<T: Data> RequestPort for InputSender<T> {
+    #[cfg(feature = "deploy")]
+    fn submit(&self, request: &serde_json::Value) -> Result<Boxed<()>> {
+        let (queue, request) = (self.clone(), crate::deploy::json::read(request)?);
+        Ok(Box::pin(async move { queue.send(request).await }))
+    }
+}
+
+impl<T: Data> ReplyPort for OutputReceiver<T> {
+    fn receive(&self) -> Boxed<Value> {
+        let queue = self.clone();
+        Box::pin(async move {
+            let reply = OutputReceiver::receive(&queue).await;
+            readable::with(|| reply.to_value())
+        })
+    }
+}
+
+/// Returns the domain of a variable's initial value, which is empty unless the value is a function.
+fn domain(variable: &Shared<impl Data>) -> Vec<Value> {
+    match variable.load().to_value() {
+        Value::Function(function) => function.keys().collect(),
+        Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the `keys` that have the type `I`.
+fn indices<I: Data>(keys: &[Value]) -> impl Iterator<Item = I> + '_ {
+    keys.iter().filter_map(|key| I::from_value(key).ok())
+}
+
+impl Usage {
+    /// Records that the process uses a link, on which it receives at the indices `inboxes`.
+    fn join_link(&self, plan: &mut Plan, inboxes: Vec<Value>) {
+        let (channel, process) = (self.target.channel(), self.target.process);
+        self.configurable(plan, &["capacity", "max_frame"]);
+        plan.members.entry(channel).or_default().insert(process);
+        for key in inboxes {
+            plan.inboxes.entry(channel).or_default().entry(key.clone()).or_insert(process);
+            plan.claims.entry(channel).or_default().push(Claim { process, key: Some(key), is_written: true });
+        }
+    }
+
+    /// Returns the name under which the processes of a node share a queue. An entry of a variable is a queue of its
+    /// own.
+    fn queue_name<I: Data>(&self) -> String {
+        match self.keys.as_deref() {
+            _ if TypeId::of::<I>() == TypeId::of::<()>() => self.storage_name(),
+            Some([key]) => format!("{}[{key}]", self.storage_name()),
+            _ => self.own_name(),
+        }
+    }
+
+    fn console<'a>(&self, start: &Start<'a>) -> Option<&'a Console> {
+        start.console.filter(|(_, served)| !served.contains(&self.name)).map(|(console, _)| console)
+    }
+
+    fn capacity(&self, start: &Start<'_>) -> usize {
+        self.target.settings(start.core).capacity.unwrap_or(CAPACITY)
+    }
+}
+
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Binds a link whose indices have the type `K` and whose messages have the type `M`.
+    ///
+    /// A process whose read indices are not fixed receives at its id, and at each tuple that starts with its id.
+    pub fn link<K: Data, M: Data>(
+        mut self,
+        delivery: Delivery,
+        initial: &Shared<impl Data>,
+    ) -> Result<Erased<I, R, W>> {
+        self.usage.target.is_joint = true;
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            let is_own = |key: &Value| match key {
+                Value::Seq(parts) if parts.iter().next() == Some(&usage.id) => true,
+                key => *key == usage.id,
+            };
+            let own = || domain(initial).into_iter().filter(is_own).collect();
+            usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
+        };
+        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
+            Ok(adapt(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?))
+        })
+    }
+
+    /// Binds a write to several receivers of a link.
+    pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
+        self.usage.target.is_joint = true;
+        let survey = |usage: &Usage, plan: &mut Plan| usage.join_link(plan, Vec::new());
+        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
+            Ok(adapt(Each(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?)))
+        })
+    }
+
+    /// Binds a `Timer` or a `Timeout`.
+    pub fn timer(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
+        self.for_each_index(&["duration", "jitter"], initial, |usage, start| {
+            let settings = usage.target.settings(start.core);
+            let duration = settings.duration.unwrap_or(TIMER);
+            Countdown::random(duration..duration.saturating_add(settings.jitter.unwrap_or_default()))
+        })
+    }
+
+    /// Binds the holder's timer of a lease.
+    pub fn lease(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
+        self.lease_timer(initial, HolderTimer::new)
+    }
+
+    /// Binds the grantor's timer of a lease.
+    pub fn lease_grant(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
+        self.lease_timer(initial, GrantorTimer::new)
+    }
+
+    fn lease_timer<T: MappingMacro<Index = ()>>(
+        mut self,
+        initial: &Shared<impl Data>,
+        make: fn(&LeaseConfig) -> T,
+    ) -> Result<Erased<I, R, W>> {
+        // A lease is safe only if both ends agree on its duration.
+        self.usage.target.is_joint = true;
+        self.for_each_index(&["duration", "drift_percent"], initial, |usage, start| {
+            let (settings, default) = (usage.target.settings(start.core), LeaseConfig::default());
+            make(&LeaseConfig {
+                duration: settings.duration.unwrap_or(default.duration),
+                drift_percent: settings.drift_percent.unwrap_or(default.drift_percent),
+            })
+        })
+    }
+
+    /// Binds a resource that only this process uses, or one for each index.
+    fn for_each_index<T: MappingMacro<Index = ()>>(
+        self,
+        settings: &[&'static str],
+        initial: &Shared<impl Data>,
+        make: impl Fn(&Usage, &Start<'_>) -> T,
+    ) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, settings);
+        self.bind(survey, |usage, start| {
+            if TypeId::of::<I>() == TypeId::of::<()>() {
+                return Ok(adapt(make(usage, start)));
+            }
+            let keys = usage.keys.clone().unwrap_or_else(|| domain(initial));
+            Ok(adapt(indices::<I>(&keys).map(|index| (index, make(usage, start))).collect::<Family<_, _>>()))
+        })
+    }
+
+    /// Binds a failure detector for the processes in the variable's domain.
+    pub fn failure_detector(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
+        let open = |usage: &Usage, start: &Start<'_>| {
+            if TypeId::of::<I>() == TypeId::of::<()>() {
+                return Err(Error::new("a failure detector needs the id of a process: pass its variable with `[_]`"));
+            }
+            Ok(adapt(start.core.detector(&usage.storage_name(), indices::<I>(&domain(initial)))?))
+        };
+        self.bind(|_, _| {}, open)
+    }
+
+    /// Binds a `Crash`.
+    pub fn crash(self) -> Result<Erased<I, R, W>> {
+        self.bind(|_, _| {}, |_, _| Ok(adapt(NoCrash::<I>::new())))
+    }
+
+    /// Binds the process's only `Requests`. Its only `Replies` has the binding `replies` and the type `A`.
+    pub fn requests_with<A: Data>(self, replies: &str) -> Result<Erased<I, R, W>> {
+        if self.is_alone(replies) {
+            return self.requests();
+        }
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        self.bind(survey, |usage, start @ Start { core, .. }| {
+            // Processes share a handle only within a declaration, because others may reply with another type.
+            let name = format!("the client {} of {}", usage.queue_name::<I>(), usage.name);
+            let client = core.shared(&name, || Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start))))?;
+            core.provide(usage.target.process, usage.target.parameter, client.clone());
+            Ok(adapt(AnyIndex::<_, I>::new(client.requests())))
+        })
+    }
+
+    /// Binds the process's only `Replies`. It must follow the parameter `requests`, which has the binding `binding`
+    /// and the type `Q`.
+    pub fn replies_to<Q: Data>(self, requests: &str, binding: &str) -> Result<Erased<I, R, W>> {
+        if self.is_alone(binding) {
+            return self.replies();
+        }
+        let open = |usage: &Usage, start: &Start<'_>| {
+            let client = start.core.provided::<ClientHandle<Q, W>>(usage.target.process, requests);
+            Ok(adapt(AnyIndex::<_, I>::new(client.expect("the requests are bound before their replies").replies())))
+        };
+        self.bind(|_, _| {}, open)
+    }
+
+    /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
+    fn is_alone(&self, partner: &str) -> bool {
+        let is_on_console = matches!(&self.node.mode, super::Mode::Start(start) if self.usage.console(start).is_some());
+        is_on_console || self.node.bindings.binders.contains_key(partner)
+    }
+
+    /// Binds `Requests` to a queue.
+    pub fn requests(self) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        self.bind(survey, |usage @ Usage { target, .. }, start| {
+            let name = format!("the requests {}", usage.queue_name::<I>());
+            let (sender, queue) = start.core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+            if let Some(Console(ports)) = usage.console(start) {
+                let queue = Box::new(sender.clone());
+                ports.lock().push(Port::Requests { id: usage.id.clone(), parameter: target.parameter, queue });
+            }
+            start.core.provide(target.process, target.parameter, sender);
+            Ok(adapt(AnyIndex::<_, I>::new(queue)))
+        })
+    }
+
+    /// Binds `Replies` to a queue of this process.
+    pub fn replies(self) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        self.bind(survey, |usage @ Usage { target, .. }, start| {
+            let (queue, receiver) = output::<W>(usage.capacity(start));
+            if let Some(Console(ports)) = usage.console(start) {
+                ports.lock().push(Port::Replies { id: usage.id.clone(), queue: Box::new(receiver.clone()) });
+            }
+            start.core.provide(target.process, target.parameter, receiver);
+            Ok(adapt(AnyIndex::<_, I>::new(queue)))
+        })
+    }
+
+    /// Binds a `Call`. `is_durable` is `true` if the process's label survives a crash. `in_memory` runs the macro.
+    pub fn call(
+        self,
+        is_durable: bool,
+        in_memory: impl MappingMacro<Index = I, Read = R, Write = W>,
+    ) -> Result<Erased<I, R, W>> {
+        let bindings = self.node.bindings;
+        let factory = bindings.services.get(self.usage.target.binding);
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.configurable(plan, &["timeout", "concurrency"]);
+            if factory.is_none() {
+                usage.require(plan, bindings, "Call", "call");
+            }
+        };
+        self.bind(survey, |usage, Start { core, .. }| {
+            let Some(factory) = factory else { return Ok(Erased::new(in_memory)) };
+            let factory =
+                factory.downcast_ref::<ServiceFactory<W>>().expect("a `call_` method has its parameter's type");
+            let service = core.shared(&format!("the service {}", usage.target.binding), || {
+                let (settings, default) = (usage.target.settings(core), CallConfig::default());
+                let service = factory(&CallConfig {
+                    timeout: settings.timeout.unwrap_or(default.timeout),
+                    concurrency: settings.concurrency.unwrap_or(default.concurrency),
+                });
+                let drained = service.clone();
+                core.resources.lock().drains.push(Box::new(move || {
+                    let service = drained.clone();
+                    Box::pin(async move { service.idle().await })
+                }));
+                Ok::<_, Error>(service)
+            })?;
+            Ok(Erased::new(match is_durable {
+                true => service.durable_caller(&core.wal()?, &usage.own_name())?,
+                false => service.caller(),
+            }))
+        })
+    }
+}

@@ -1,0 +1,277 @@
+//! The default resources of plain variables, which have no mapping macro.
+//!
+//! If every process uses only fixed entries of a variable, as in `x[self]`, each entry is a cell of its own on the node
+//! that uses it. Otherwise the variable is one cell.
+
+use std::any::Any;
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use mpcal_values::operators::{value_at, value_index_mut};
+
+use super::adapters::{adapt, convert};
+use super::{Erased, Parameter, Start, Usage};
+use crate::base::error::StepResult;
+use crate::deploy::error::{Error, Result};
+use crate::deploy::node::NodeCore;
+use crate::deploy::plan::Plan;
+use crate::host::Boxed;
+use crate::resource::{Durable, Family, Shared};
+use crate::standard::Own;
+use crate::txn::mapping::{Durability, MappingMacro};
+use crate::txn::section::Section;
+use crate::value::{Data, Eval, Function, Seq, Value};
+
+/// A handle that reads a plain variable, or a process's entry of it, from outside the model.
+#[derive(Clone)]
+pub struct Variable<T> {
+    load: Arc<dyn Fn() -> T + Send + Sync>,
+    changed: Arc<dyn Fn(u64) -> Boxed<u64> + Send + Sync>,
+}
+
+impl<T: Data> Variable<T> {
+    fn new<C: Store>(cell: &C, load: impl Fn(C::Stored) -> T + Send + Sync + 'static) -> Self {
+        let (loaded, watched) = (cell.clone(), cell.clone());
+        Self {
+            load: Arc::new(move || load(loaded.committed())),
+            changed: Arc::new(move |seen| watched.clone().next_version(seen)),
+        }
+    }
+
+    /// Returns the last committed value, which may not be on disk yet.
+    #[must_use]
+    pub fn load(&self) -> T {
+        (self.load)()
+    }
+
+    /// Waits until the value satisfies `condition`, and returns it. A value that is soon replaced may be missed.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn wait_for(&self, mut condition: impl FnMut(&T) -> bool) -> T {
+        let mut version = 0;
+        loop {
+            let value = self.load();
+            if condition(&value) {
+                return value;
+            }
+            version = (self.changed)(version).await;
+        }
+    }
+}
+
+/// A cell that holds a variable or one of its entries.
+trait Store: MappingMacro<Index = (), Read = Self::Stored, Write = Self::Stored> + Clone + Sync {
+    type Stored: Data;
+
+    /// Opens the cell `name`. `initial` is in the node's memory, where an in-memory mapping macro may also use it.
+    fn open(core: &NodeCore, name: &str, initial: &Shared<Self::Stored>) -> Result<Self>;
+
+    fn committed(&self) -> Self::Stored;
+
+    fn next_version(self, seen: u64) -> Boxed<u64>;
+
+    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut Self::Stored) -> Eval<()>) -> StepResult<()>;
+}
+
+impl<T: Data> Store for Shared<T> {
+    type Stored = T;
+
+    fn open(core: &NodeCore, name: &str, initial: &Self) -> Result<Self> {
+        core.shared(&format!("the variable {name}"), || Ok(initial.clone()))
+    }
+
+    fn committed(&self) -> T {
+        self.load()
+    }
+
+    fn next_version(self, seen: u64) -> Boxed<u64> {
+        Box::pin(async move { self.changed(seen).await })
+    }
+
+    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut T) -> Eval<()>) -> StepResult<()> {
+        Ok(change(self.get_mut(section))?)
+    }
+}
+
+impl<T: Data> Store for Durable<T> {
+    type Stored = T;
+
+    fn open(core: &NodeCore, name: &str, initial: &Shared<T>) -> Result<Self> {
+        let wal = core.wal()?;
+        // Starting from the initial value would silently drop the stored one.
+        let is_other_layout = |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);
+        if let Some(stored) = wal.unclaimed().into_iter().find(is_other_layout) {
+            return Err(Error::new(format!(
+                "the log stores `{stored}`, but the model now needs `{name}`: a variable is stored by entry only while \
+                 all its indices are fixed, like `self`, so undo the change of its indices or start with an empty log"
+            )));
+        }
+        Ok(Self::new(&wal, name, initial.load())?)
+    }
+
+    fn committed(&self) -> T {
+        self.load()
+    }
+
+    fn next_version(self, seen: u64) -> Boxed<u64> {
+        Box::pin(async move { self.changed(seen).await })
+    }
+
+    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut T) -> Eval<()>) -> StepResult<()> {
+        let mut value = self.read(section, &())?;
+        change(&mut value)?;
+        self.write(section, &(), value)
+    }
+}
+
+fn is_entry_of(entry: &str, variable: &str) -> bool {
+    entry.strip_prefix(variable).is_some_and(|rest| rest.starts_with('['))
+}
+
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Binds a volatile variable that is passed without an index.
+    pub fn variable<T: Data>(self, initial: &Shared<T>) -> Result<Erased<I, R, W>> {
+        self.whole::<Shared<T>>(initial)
+    }
+
+    /// Binds a durable variable that is passed without an index.
+    pub fn durable_variable<T: Data>(self, initial: &Shared<T>) -> Result<Erased<I, R, W>> {
+        self.whole::<Durable<T>>(initial)
+    }
+
+    /// Binds a volatile variable that is passed with `arity` indices, and whose entries have the type `E`.
+    pub fn entries<E: Data, T: Data>(self, initial: &Shared<T>, arity: usize) -> Result<Erased<I, R, W>> {
+        self.indexed::<Shared<E>, Shared<T>>(initial, arity)
+    }
+
+    /// Binds a durable variable that is passed with `arity` indices, and whose entries have the type `E`.
+    pub fn durable_entries<E: Data, T: Data>(self, initial: &Shared<T>, arity: usize) -> Result<Erased<I, R, W>> {
+        self.indexed::<Durable<E>, Durable<T>>(initial, arity)
+    }
+
+    fn whole<C: Store>(self, initial: &Shared<C::Stored>) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.claim(plan);
+            plan.undivided.extend(usage.target.variable);
+        };
+        self.bind(survey, |usage, Start { core, .. }| {
+            let cell = C::open(core, &usage.storage_name(), initial)?;
+            core.provide(usage.target.process, usage.target.parameter, Variable::new(&cell, |value| value));
+            Ok(adapt(cell))
+        })
+    }
+
+    /// Binds a variable with indices to cells of the type `E` for its entries, or to one cell of the type `C`.
+    fn indexed<E: Store, C: Store>(self, initial: &Shared<C::Stored>, arity: usize) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.claim(plan);
+            if arity > 1 || usage.keys.is_none() {
+                plan.undivided.extend(usage.target.variable);
+            }
+        };
+        self.bind(survey, |usage, Start { core, .. }| {
+            let (name, whole) = (usage.storage_name(), initial.load());
+            let (process, parameter) = (usage.target.process, usage.target.parameter);
+            // An index outside the domain gets no cell, so that using it fails as in the model.
+            let entry_at = |key: &Value| {
+                let index = I::from_value(key).ok()?;
+                let entry: E::Stored = entry(&whole, &index, 1).ok()?;
+                Some((index, entry))
+            };
+            let keys = usage.keys.as_ref().filter(|_| arity == 1);
+            let entries: Option<Vec<_>> = keys.map(|keys| keys.iter().filter_map(entry_at).collect());
+            let is_divided = usage.target.variable.is_none_or(|variable| !core.plan.undivided.contains(variable));
+            match entries {
+                Some(entries) if is_divided => {
+                    let open = |(index, entry): (I, E::Stored)| {
+                        let cell = E::open(core, &format!("{name}[{}]", index.to_value()), &Shared::new(entry))?;
+                        Ok((index, cell))
+                    };
+                    let cells: Vec<_> = entries.into_iter().map(open).collect::<Result<_>>()?;
+                    let [(index, cell)] = &cells[..] else { return Ok(adapt(Family::from_iter(cells))) };
+                    core.provide(process, parameter, Variable::new(cell, |value| value));
+                    Ok(adapt(Own::new(index.clone(), cell.clone())))
+                }
+                entries => {
+                    let cell = C::open(core, &name, initial)?;
+                    match entries.as_deref() {
+                        Some([(index, first)]) => {
+                            let (index, first) = (index.clone(), first.clone());
+                            let load = move |whole| entry(&whole, &index, 1).unwrap_or_else(|_| first.clone());
+                            core.provide(process, parameter, Variable::new(&cell, load));
+                        }
+                        _ => core.provide(process, parameter, Variable::new(&cell, |value| value)),
+                    }
+                    Ok(adapt(Entries::<C, I, E::Stored> { cell, arity, types: PhantomData }))
+                }
+            }
+        })
+    }
+}
+
+/// A view of a variable in one cell that reads and writes one entry at a time.
+struct Entries<C, I, E> {
+    cell: C,
+    /// The number of indices. If there are several, `I` is a tuple.
+    arity: usize,
+    types: PhantomData<(I, E)>,
+}
+
+impl<C: Store, I: Data, E: Data> MappingMacro for Entries<C, I, E> {
+    type Index = I;
+    type Read = E;
+    type Write = E;
+
+    fn read(&mut self, section: &mut Section, index: &I) -> StepResult<E> {
+        Ok(entry(&self.cell.read(section, &())?, index, self.arity)?)
+    }
+
+    fn write(&mut self, section: &mut Section, index: &I, value: E) -> StepResult<()> {
+        let arity = self.arity;
+        self.cell.change(section, |whole| set_entry(whole, index, arity, value))
+    }
+
+    fn class(&self) -> Durability {
+        self.cell.class()
+    }
+
+    fn value(&self) -> Option<Value> {
+        self.cell.value()
+    }
+}
+
+/// Returns the separate indices in `index`.
+fn path(index: &impl Data, arity: usize) -> Vec<Value> {
+    match index.to_value() {
+        Value::Seq(indices) if arity > 1 => indices.iter().cloned().collect(),
+        index => vec![index],
+    }
+}
+
+/// Returns the entry of `whole` at `index`. Types other than a function or sequence of `E` take the dynamic route.
+fn entry<T: Data, I: Data, E: Data>(whole: &T, index: &I, arity: usize) -> Eval<E> {
+    let (any, position) = (whole as &dyn Any, (index as &dyn Any).downcast_ref::<i64>());
+    if let (Some(function), 1) = (any.downcast_ref::<Function<I, E>>(), arity) {
+        return function.at(index).cloned();
+    }
+    if let (Some(sequence), Some(position)) = (any.downcast_ref::<Seq<E>>(), position) {
+        return sequence.at(*position).cloned();
+    }
+    convert(path(index, arity).iter().try_fold(&whole.to_value(), value_at)?.clone())
+}
+
+/// Replaces the entry of `whole` at `index`.
+fn set_entry<T: Data, I: Data, E: Data>(whole: &mut T, index: &I, arity: usize, value: E) -> Eval<()> {
+    let (any, position) = (&mut *whole as &mut dyn Any, (index as &dyn Any).downcast_ref::<i64>());
+    if let (Some(function), 1) = (any.downcast_mut::<Function<I, E>>(), arity) {
+        *function.at_mut(index)? = value;
+    } else if let (Some(sequence), Some(position)) = (any.downcast_mut::<Seq<E>>(), position) {
+        *sequence.at_mut(*position)? = value;
+    } else {
+        let mut dynamic = whole.to_value();
+        *path(index, arity).iter().try_fold(&mut dynamic, value_index_mut)? = value.to_value();
+        *whole = T::from_value(&dynamic)?;
+    }
+    Ok(())
+}

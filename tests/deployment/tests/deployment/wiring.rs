@@ -1,0 +1,185 @@
+//! Generated nodes: default resources, the program's own bindings, placement, restarts and the simulator.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{ensure, Result};
+use mpcal_check::simulation::{self, Faults};
+use mpcal_runtime::deploy::{Cluster, NodeSpec, Variable};
+use mpcal_runtime::host;
+use mpcal_runtime::resource::Shared;
+use mpcal_runtime::value::{Atom, Function, Set};
+use tokio::time::timeout;
+
+use self::locks::RequestsKind::{Acquire, Release};
+use self::locks::{ClientHandle, Phase, RequestsKind, ServerHandle};
+use self::survey::{CollectorHandle, Gauge, SensorHandle, WatcherHandle};
+
+pub(crate) mod locks {
+    mpcal_runtime::include_model!("locks");
+}
+
+pub(crate) mod survey {
+    mpcal_runtime::include_model!("survey");
+}
+
+/// The time after which a test gives up. A passing test never waits this long.
+pub(crate) const LIMIT: Duration = Duration::from_secs(60);
+
+const TICK: Duration = Duration::from_millis(10);
+
+/// A gauge always shows the value that its variable has.
+impl Gauge for Shared<i64> {}
+
+async fn ask(client: &ClientHandle, request: RequestsKind) -> Result<String> {
+    Ok(client.requests()?.call(request, LIMIT).await?.to_string())
+}
+
+async fn wait_for<T: mpcal_runtime::value::Data>(variable: Variable<T>, expected: T) -> Result<()> {
+    Ok(timeout(LIMIT, variable.wait_for(|value| *value == expected)).await.map(drop)?)
+}
+
+#[tokio::test]
+async fn a_lock_survives_the_restart_of_every_node() -> Result<()> {
+    let (deployment, data) = (locks::deployment(), tempfile::tempdir()?);
+    let running = deployment.start_all(&deployment.loopback(0)?.data(data.path())).await?;
+    let cluster = running.cluster().clone();
+    assert_eq!(cluster.names().collect::<Vec<_>>(), ["server", "client-1", "client-2"]);
+    assert_eq!(ask(&running.process(1)?, Acquire).await?, "granted");
+    let second: ClientHandle = running.process(2)?;
+    second.requests()?.send(Acquire).await;
+    wait_for(second.phase()?, Phase::Waiting).await?;
+
+    running.shut_down().await?;
+    let mut running = deployment.start_all(&cluster).await?;
+    let (first, second): (ClientHandle, ClientHandle) = (running.process(1)?, running.process(2)?);
+    assert_eq!((first.phase()?.load(), second.phase()?.load()), (Phase::Holding, Phase::Waiting));
+
+    // The release waits in the client's log while the server is down.
+    running.take("server")?.shut_down().await?;
+    assert_eq!(ask(&first, Release).await?, "released");
+    running.insert(deployment.start(&cluster, "server").await?);
+    wait_for(second.phase()?, Phase::Holding).await?;
+    assert_eq!(running.processes::<ServerHandle>().len(), 1);
+    Ok(running.shut_down().await.map(drop)?)
+}
+
+#[tokio::test]
+async fn a_peer_can_join_while_the_others_run() -> Result<()> {
+    let (deployment, data) = (locks::deployment(), tempfile::tempdir()?);
+    let mut cluster = deployment.loopback(0)?.data(data.path());
+    let mut late = cluster.nodes.pop().expect("there are three nodes");
+    let running = deployment.start_all(&cluster).await?;
+
+    late.address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.into();
+    let mut cluster = running.cluster().clone();
+    cluster.nodes.push(late);
+    running.nodes().iter().try_for_each(|node| node.update_peers(&cluster))?;
+    let joined = deployment.start(&cluster, "client-2").await?;
+    assert_eq!(ask(&joined.process(2)?, Acquire).await?, "granted");
+
+    let error = joined.update_peers(&cluster.colocate("client-2", [1, 2])).unwrap_err();
+    assert_eq!(error.to_string(), "the processes of `client-2` change only when it restarts");
+    Ok(())
+}
+
+#[test]
+fn the_same_definition_runs_in_the_simulator() {
+    simulation::check(2, |mut simulation| {
+        let is_done = Arc::new(AtomicBool::new(false));
+        let done = is_done.clone();
+        let deployment = locks::deployment().serve_client(move |client| {
+            let done = done.clone();
+            async move {
+                let (requests, phase) = (client.requests()?, client.phase()?);
+                if client.id() == 1 {
+                    requests.send(Acquire).await;
+                    phase.wait_for(|phase| *phase == Phase::Holding).await;
+                    done.store(true, Ordering::SeqCst);
+                }
+                Ok(())
+            }
+        });
+        let cluster = deployment.loopback(7000).expect("the constants are valid");
+        for name in cluster.names().map(str::to_owned) {
+            let (deployment, cluster) = (deployment.clone(), cluster.clone());
+            simulation.node(name.clone(), move || deployment.run_node(&cluster, &name));
+        }
+        simulation.faults(Faults { during: Duration::from_secs(2), ..Faults::default() });
+        simulation.run(|_| async move {
+            while !is_done.load(Ordering::SeqCst) {
+                host::sleep(Duration::from_millis(100)).await;
+            }
+            anyhow::Ok(())
+        })
+    });
+}
+
+fn survey() -> survey::Deployment {
+    survey::deployment()
+        .bind_gauge(|sensor| Ok(Shared::new(sensor.id().name().len() as i64)))
+        .call_approval(|level| async move { Ok(level > 0) })
+}
+
+#[tokio::test]
+async fn each_kind_of_binding_works_over_tcp() -> Result<()> {
+    let sensors = Set::from([Atom::new("roof"), Atom::new("cellar")]);
+    let deployment = survey().constants(survey::Constants::for_production(sensors));
+    let data = tempfile::tempdir()?;
+    let cluster = deployment.loopback(0)?.data(data.path()).timer("tick", TICK);
+    // The watcher reads `levels`, which the collector writes.
+    assert_eq!(cluster.names().collect::<Vec<_>>(), ["sensor-cellar", "sensor-roof", "collector"]);
+    let mut running = deployment.start_all(&cluster).await?;
+    let collector: CollectorHandle = running.process(Atom::new("hub"))?;
+    wait_for(collector.levels()?, Function::from_iter([(Atom::new("roof"), 4), (Atom::new("cellar"), 6)])).await?;
+    let roof: SensorHandle = running.process(Atom::new("roof"))?;
+    timeout(LIMIT, roof.polls()?.wait_for(|polls| *polls > 0)).await?;
+
+    drop(running.take("sensor-roof")?);
+    let watcher: WatcherHandle = running.process(Atom::new("watch"))?;
+    timeout(LIMIT, watcher.lost()?.wait_for(|lost| lost.contains(&Atom::new("roof")))).await?;
+    Ok(running.shut_down().await.map(drop)?)
+}
+
+#[tokio::test]
+async fn a_missing_binding_names_its_method_unless_the_macro_runs_in_memory() -> Result<()> {
+    let (deployment, data) = (survey::deployment(), tempfile::tempdir()?);
+    let cluster = deployment.loopback(0)?.data(data.path().join("logs")).timer("tick", TICK);
+    let error = deployment.start_all(&cluster).await.map(drop).unwrap_err().to_string();
+    assert!(error.contains("`gauge` of the process `sensor` is mapped via `Gauge`: `.bind_gauge(…)`"), "{error}");
+    assert!(error.contains("`.call_approval(…)`"), "{error}");
+    ensure!(!cluster.settings.data.exists(), "a node started");
+
+    // The plain process `weather` would change the gauges to 2, but does not run.
+    let running = deployment.in_memory().start_all(&cluster).await?;
+    let collector: CollectorHandle = running.process(Atom::new("hub"))?;
+    wait_for(collector.levels()?, Function::from_iter([(Atom::new("north"), 1), (Atom::new("south"), 1)])).await
+}
+
+#[tokio::test]
+async fn a_failure_of_a_binding_or_a_service_stops_the_node() -> Result<()> {
+    let data = tempfile::tempdir()?;
+    let cluster = locks::deployment().loopback(0)?.data(data.path());
+    let broken = locks::deployment().bind_phase(|_| Err::<Shared<_>, _>("no space".into()));
+    let error = broken.start_all(&cluster).await.map(drop).unwrap_err();
+    assert_eq!(error.to_string(), "node `client-1`: `phase` of `client(1)`: no space");
+
+    let data = tempfile::tempdir()?;
+    let failing =
+        locks::deployment().serve_server(|server| async move { Ok(server.node().setting::<u16>("http").map(drop)?) });
+    let error = failing.start_all(&cluster.data(data.path())).await?.join().await.unwrap_err();
+    assert!(error.to_string().starts_with("node `server`: the node `server` has no setting `http`"), "{error}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn processes_that_share_a_variable_cannot_be_separated() -> Result<()> {
+    let constants = survey().loopback(0)?.constants;
+    let address: std::net::SocketAddr = "127.0.0.1:0".parse()?;
+    let nodes = [("a", "collector"), ("b", "watcher"), ("c", "sensor")];
+    let nodes = nodes.map(|(name, process)| NodeSpec::new(name, address, [mpcal_runtime::value::Str::from(process)]));
+    let error = survey().start_all(&Cluster::new(constants, nodes)).await.map(drop).unwrap_err().to_string();
+    assert!(error.starts_with("`collector(hub)` and `watcher(watch)` share the variable `levels`"), "{error}");
+    Ok(())
+}
