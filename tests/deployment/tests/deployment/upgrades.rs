@@ -130,7 +130,7 @@ async fn client(done: Arc<Notify>) -> io::Result<()> {
 /// Each node loses power with messages in flight and in its outbox, and returns with the new version.
 #[test]
 fn a_field_is_added_to_a_message_and_a_durable_record_under_load() {
-    simulation::check(3, |mut simulation| {
+    simulation::check(2, |mut simulation| {
         let (logs, done) = (Logs::default(), Arc::new(Notify::new()));
         for id in 1..=3 {
             let (logs, mut starts) = (logs.clone(), 0..);

@@ -69,7 +69,8 @@ pub(super) struct Versions {
 
 impl Versions {
     pub(super) fn new<K: Data, M: Message>(config: &MailboxConfig, options: UpgradeOptions) -> Self {
-        let schema = probe_schema::<M>().map(MessageSchema::new);
+        // The probe makes a `Deserialize` implementation fail, and a hand-written one may answer that with a panic.
+        let schema = std::panic::catch_unwind(probe_schema::<M>).ok().flatten().map(MessageSchema::new);
         #[cfg(feature = "tls")]
         let has_tls = config.tls.is_some();
         #[cfg(not(feature = "tls"))]
