@@ -84,8 +84,12 @@ fn detect_tlc() {
     }
 }
 
-/// Compiles the model in the `mpcal-build init` template, for the `first` and `first-verified` binaries.
+/// Compiles the models of two `mpcal-build init` templates, for the binaries whose names start with `first`.
 fn compile_template() {
+    // An example has the same name as this model, so the generated file needs another.
+    let queue = "../mpcal-build/src/cli/init/dqueue.tla";
+    println!("cargo::rerun-if-changed={queue}\ncargo::rerun-if-changed={}", queue.replace(".tla", ".cfg"));
+    write("first_queue.rs", &mpcal_build::Config::new().compile_file(queue).unwrap().rust);
     mpcal_build::build("../mpcal-build/src/cli/init/counter.tla");
     println!("cargo::rustc-env=MPCAL_MODEL={}/counter.rs", std::env::var("OUT_DIR").expect("cargo sets OUT_DIR"));
 }

@@ -8,6 +8,7 @@
 //! | 130 | interrupted by Ctrl-C |
 
 mod as_tlc;
+mod cargo;
 mod check;
 mod compiled;
 mod convert;
@@ -24,10 +25,12 @@ mod limits;
 #[cfg(feature = "lsp")]
 mod lsp;
 mod manual;
+mod origin;
 mod pluscal;
 mod replay;
 mod report;
 mod route;
+mod run;
 mod rust;
 mod tla;
 mod tlc;
@@ -57,6 +60,7 @@ Examples:
   mpcal-build init counter               create a crate with an example model
   mpcal-build check lock.tla             report errors and warnings
   mpcal-build verify lock.tla            model-check the properties in lock.cfg
+  mpcal-build run lock.tla               run the model as a local cluster
   mpcal-build tlc lock.tla               model-check with TLC instead
   mpcal-build as-tlc -workers 4 Spec     model-check with TLC's flags and output
   mpcal-build pluscal lock.tla           translate to PlusCal, in place
@@ -116,6 +120,7 @@ enum Command {
     Watch(watch::Watch),
     Verify(verify::Verify),
     Walk(walk::Walk),
+    Run(run::Run),
     Trace(trace::Trace),
     Pluscal(pluscal::Pluscal),
     Tla(tla::Tla),
@@ -191,6 +196,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Watch(c) => c.run(&config, cli.message_format),
         Command::Verify(c) => c.run(&config, linked, cli.message_format),
         Command::Walk(c) => c.run(&config, cli.message_format),
+        Command::Run(c) => c.run(&config, cli.message_format),
         Command::Trace(c) => c.run(&config, cli.message_format),
         Command::Pluscal(c) => c.run(&config, cli.message_format),
         Command::Tla(c) => c.run(&config, cli.message_format),

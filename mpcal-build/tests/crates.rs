@@ -5,6 +5,9 @@
 //! takes minutes for the templates, so only `cargo xtask nightly` builds them. The other crates have no dependencies.
 #![cfg(feature = "cli")]
 
+#[cfg(unix)]
+mod cluster;
+
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -182,7 +185,7 @@ mod slow {
 #[test]
 fn every_template_resolves_under_every_name_that_init_accepts() {
     for template in TEMPLATES {
-        for name in ["kv", "raftkv", "store", "simulated", "test", "mimalloc"] {
+        for name in ["kv", "simulated", "test"] {
             let krate = Crate::from_template(template, name);
             krate.succeed(&["tree", "--depth=1"]);
             let metadata = krate.succeed(&["metadata", "--no-deps", "--format-version=1"]);
@@ -194,11 +197,26 @@ fn every_template_resolves_under_every_name_that_init_accepts() {
     }
 }
 
+/// `raft` gets only random walks here. `cargo xtask install` explores all its states.
+#[test]
+fn the_model_of_every_template_has_no_warning_and_no_violation() {
+    for (template, model) in [("lock", "locksvc.tla"), ("queue", "dqueue.tla"), ("raft", "raft.tla")] {
+        let krate = Crate::from_template(template, "checked");
+        let tool = |arguments: &[&str]| {
+            Command::new(env!("CARGO_BIN_EXE_mpcal-build")).args(arguments).current_dir(&krate.0).output().unwrap()
+        };
+        let generated = tool(&["rust", model]);
+        assert!(generated.status.success() && generated.stderr.is_empty(), "{}", stderr(&generated));
+        let limit: &[&str] = if template == "raft" { &["--simulate", "--walks", "50"] } else { &[] };
+        let verified = tool(&[&["verify", model], limit].concat());
+        assert!(verified.status.success(), "{verified:?}");
+    }
+}
+
 #[test]
 fn reserved_names_are_rejected_before_any_file_is_written() {
     let parent = scratch("refused");
-    for (template, name) in [("lock", "loopback"), ("queue", "loopback"), ("raft", "mpcal-values"), ("counter", "deps")]
-    {
+    for (template, name) in [("lock", "build"), ("raft", "mpcal-values"), ("counter", "deps")] {
         let output = init(&parent, &[name, "--template", template]);
         assert_eq!(output.status.code(), Some(2));
         assert!(stderr(&output).contains(&format!("cannot be called `{name}`")), "{}", stderr(&output));
@@ -213,7 +231,7 @@ fn the_path_of_the_checkout_is_escaped_for_toml() {
     // A decomposed umlaut, as macOS stores it, is among the characters that `{:?}` writes as `\u{…}`.
     let checkout = parent.join("u\u{308}ber \"a\\b\"\u{a0}\t'");
     fs::create_dir(&checkout).unwrap();
-    for entry in ["mpcal-runtime", "mpcal-build", "mpcal-check", "examples", "raftkv"] {
+    for entry in ["mpcal-runtime", "mpcal-build", "mpcal-check"] {
         std::os::unix::fs::symlink(Path::new(CHECKOUT).join(entry), checkout.join(entry)).unwrap();
     }
     for template in TEMPLATES {

@@ -9,7 +9,6 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::document::{ConsoleCommand, Document};
-use crate::programs::{base_port, executables};
 use crate::{root, text};
 
 /// The delimiter that the script prints, followed by the command's index, before each command's output.
@@ -35,7 +34,7 @@ pub fn run(document: &Document, command: &Path, first: &Path, with_tlc: bool) ->
         fs::create_dir(path).expect("a directory can be made");
     }
     install(&programs, "mpcal-build", &format!("exec {:?} \"$@\"", command.display().to_string()));
-    install(&programs, "cargo", &cargo(document, first));
+    install(&programs, "cargo", &cargo(first));
     let transcript = run_in_shell(&calls, &programs, &working_directory);
     let mut failures = Vec::new();
     for (n, call) in calls.iter().enumerate().filter(|(_, call)| should_run(call, with_tlc)) {
@@ -56,15 +55,16 @@ fn install(programs: &Path, name: &str, script: &str) {
     assert!(made.is_ok_and(|status| status.success()), "cannot make {name} executable");
 }
 
-/// Returns a stand-in script for `cargo run` in a crate created by `mpcal-build init`. It runs a prebuilt executable.
-fn cargo(document: &Document, first: &Path) -> String {
-    let mut script = "shift; test \"$1\" = -- && shift\n".to_owned();
-    script += &format!("test -f counter.tla && exec {:?} \"$@\"\n", first.display().to_string());
-    if document.text.contains("--template queue") {
-        let queue = executables()["dqueue"].display().to_string();
-        script += &format!("exec {queue:?} \"$@\" --base-port {}\n", base_port());
-    }
-    script
+/// Returns a stand-in script for `cargo run` and `cargo build` in a crate created by `mpcal-build init`. It runs or
+/// reports a prebuilt executable.
+fn cargo(first: &Path) -> String {
+    let [counter, queue] = [first.to_owned(), first.with_file_name("first-queue")].map(|p| p.display().to_string());
+    format!(
+        r#"program={queue:?}; test -f counter.tla && program={counter:?}
+test "$1" = build && printf '{{"executable": "%s"}}\n' "$program" && exit
+shift; test "$1" = -- && shift
+exec "$program" "$@""#
+    )
 }
 
 /// Runs `calls` in one shell and returns its output, with a [`MARK`] before the output of each command.
@@ -81,6 +81,7 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
     let mut shell = Command::new("sh");
     shell.args(["-c", &script]).current_dir(working_directory).stdin(Stdio::null());
     shell.env("PATH", format!("{}:{path}", programs.display()));
+    shell.env("CARGO", programs.join("cargo")).env("TMPDIR", programs);
     shell.env("REPOSITORY", root().canonicalize().expect("the repository root exists"));
     text(&shell.output().expect("`sh` starts"))
 }

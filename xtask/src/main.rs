@@ -13,6 +13,7 @@ mod compat;
 mod corpus;
 mod examples;
 mod fuzz;
+mod install;
 mod mutants;
 mod nightly;
 mod pictures;
@@ -46,6 +47,15 @@ enum Task {
     ///
     /// Needs Java and `timeout`, which is part of GNU coreutils.
     Nightly(nightly::Nightly),
+    /// Install `mpcal-build` from git and from package archives, and try it outside the checkout
+    ///
+    /// Each installed tool runs `init`, `verify`, `verify --compiled` and `run`, and a new crate runs `cargo run`. This
+    /// compiles the crates several times, without optimization. Needs `git`, `tar` and `sha256sum`.
+    Install {
+        /// The ways of installing to test [default: both]
+        #[arg(value_enum, value_name = "METHOD")]
+        methods: Vec<install::Method>,
+    },
     /// Regenerate the expected outputs of the compiler, and list the files that differ from the last commit
     ///
     /// This covers the translations in the examples, the diagnostic reports, the Rust generated for the examples, and
@@ -118,6 +128,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Ci { steps } => ci::check(&steps),
         Task::Test(suite) => suite.run(),
         Task::Nightly(nightly) => nightly.run(),
+        Task::Install { methods } => install::check(&methods),
         Task::Bless => bless::regenerate(),
         Task::Corpus(corpus) => corpus.run(),
         Task::Examples { only } => examples::measure(&only),

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{bail, ensure, Context, Result};
 
 use crate::repository::{cargo, root};
-use crate::{ci, compat, test};
+use crate::{ci, compat, install, test};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
 const NIGHTLY: &str = "MPCAL_NIGHTLY";
@@ -89,6 +89,7 @@ impl Nightly {
             compat::run_examples()?;
             ci::check(&[ci::Step::Light])?;
             ci::workspace_docs()?;
+            install::check(&[])?;
         }
         for round in 0.. {
             let seed = first_seed.wrapping_add(round * SEEDS_PER_ROUND);

@@ -1,7 +1,7 @@
 //! Error reporting on standard error, as text or JSON: compiler diagnostics, and usage and IO errors.
 
 use std::io::{IsTerminal, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::json;
 
@@ -9,6 +9,29 @@ use super::{Exit, MessageFormat};
 use crate::{Config, Error};
 use mpcal_compiler::diagnostic::{Annotation, Diagnostic, Severity};
 use mpcal_compiler::{render, Compilation, Sources};
+
+/// A failure that has yet to be reported: the offending path, a message and an optional remedy.
+#[derive(Debug)]
+pub(super) struct PathError {
+    pub(super) path: PathBuf,
+    pub(super) message: String,
+    pub(super) help: Option<String>,
+}
+
+impl PathError {
+    pub(super) fn with_help(self, help: impl Into<String>) -> Self {
+        Self { help: Some(help.into()), ..self }
+    }
+
+    /// Reports the failure, and returns `Exit::Usage`.
+    pub(super) fn report(&self, format: MessageFormat) -> Exit {
+        error(format, Some(&self.path), &self.message, self.help.as_deref())
+    }
+}
+
+pub(super) fn path_error(path: &Path, message: impl Into<String>) -> PathError {
+    PathError { path: path.to_owned(), message: message.into(), help: None }
+}
 
 /// Compiles the model at `path` as far as a command needs, and prints the diagnostics.
 ///

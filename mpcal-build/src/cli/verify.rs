@@ -77,9 +77,8 @@ pub(super) struct Verify {
     /// changed.
     #[arg(long)]
     compiled: bool,
-    /// The checkout of the mpcal repository that `--compiled` builds with. Defaults to the checkout that this tool was
-    /// built from.
-    #[arg(long, value_name = "DIR", requires = "compiled")]
+    /// The source of the mpcal crates that `--compiled` builds with, as for `init`.
+    #[arg(long, value_name = "SOURCE", requires = "compiled")]
     mpcal: Option<PathBuf>,
     /// The number of worker threads, at most 256. Defaults to the number of processors.
     #[arg(long, value_name = "N")]

@@ -218,7 +218,7 @@ fn init_points_the_crate_at_a_checkout() {
 #[test]
 fn templates_are_self_contained() {
     let directory = tempfile::tempdir().unwrap();
-    for (template, example) in [("lock", "locksvc"), ("queue", "dqueue"), ("raft", "raftkv")] {
+    for (template, example) in [("lock", "locksvc"), ("queue", "dqueue"), ("raft", "raft")] {
         let output = mpcal(directory.path(), &["init", template, "--template", template]);
         assert!(output.status.success(), "{}", text(&output));
         let made = directory.path().join(template);

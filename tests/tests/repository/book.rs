@@ -76,9 +76,10 @@ fn code_samples_come_from_compiled_sources() {
         .expect("the template's model compiles")
         .rust;
     let mut rust = sources("rs");
-    let written = ["main.rs.txt", "simulated.rs.txt"].map(|file| Document::read(template.join(file)).text);
+    let written = ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"].map(|file| Document::read(template.join(file)).text);
     rust.extend(written.iter().chain([&compiled]).map(|text| normalize_whitespace(text)));
     let (models, configurations) = (sources("tla"), sources("cfg"));
+    let (units, manifests) = (sources("service"), sources("yaml"));
     let mut failures = String::new();
     for document in documents() {
         for block in document.blocks() {
@@ -89,6 +90,8 @@ fn code_samples_come_from_compiled_sources() {
                 "toml" if block.text.contains("[[mailbox]]") => {
                     NodeConfig::<i64>::parse(block.text, "node.toml").map_err(|e| println!("{e}")).is_ok()
                 }
+                "ini" => units.iter().any(|source| is_excerpt_of(&block, source)),
+                "yaml" => manifests.iter().any(|source| is_excerpt_of(&block, source)),
                 "toml" => block.text.parse::<toml::Table>().is_ok(),
                 // `documented_commands_print_the_output_shown` runs these.
                 "console" => true,
