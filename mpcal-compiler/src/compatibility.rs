@@ -145,7 +145,8 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
         let added: Vec<_> = pairs.iter().filter(|(old, _)| old.is_none()).filter_map(|(_, new)| *new).collect();
         for (old, new) in pairs {
             let Some(Item { area, name, is_declared, .. }) = new.or(old) else { continue };
-            let has_dynamic_part = old.iter().chain(&new).flat_map(|item| &item.values).any(|own| own.has_dynamic_part);
+            let has_dynamic_part =
+                old.iter().chain(&new).flat_map(|item| item.values.iter().flatten()).any(|own| own.has_dynamic_part);
             let subject = Subject { area: *area, name: name.clone(), is_declared: *is_declared, has_dynamic_part };
             if !comparison.subjects.contains(&subject) {
                 comparison.subjects.push(subject);

@@ -69,6 +69,7 @@ use crate::ir::resolved::{BoundId, ExprId, LetDefinition, MappingMacroId, Model,
 use crate::ir::types::{Record, Type};
 use crate::middle::infer::Types;
 
+pub(crate) use deployment::summary::ParameterUse;
 pub(crate) use dynamic_values::find_dynamic_value;
 pub(crate) use layouts::Layouts;
 

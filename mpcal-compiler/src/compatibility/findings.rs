@@ -84,7 +84,7 @@ pub(super) fn of_added(new: &Item) -> Finding {
 /// Explains an item that only the old version has. `added` are the items that only the version `model` has.
 pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding {
     let (name, own) = (&old.name, old.name.rsplit('.').next().unwrap_or_default());
-    let hashes = |item: &Item| item.values.iter().map(|layout| layout.hash).collect::<Vec<_>>();
+    let hashes = |item: &Item| item.values.each_ref().map(|layout| layout.as_ref().map(|layout| layout.hash));
     let renamed = added.iter().find(|new| (new.area, new.role) == (old.area, old.role) && hashes(new) == hashes(old));
     let remains = match old.role {
         Role::Archetype => model.archetypes.iter().find(|new| *new.name == *own).map(|new| new.span),
@@ -112,7 +112,12 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
         }
         (None, _, Area::Wire) => finding(format!("`{name}` no longer carries messages, so {effect}"))
             .help(format!("keep reading it until no node sends to it, or pass `--ignore {name}` if none does")),
-        (None, _, Area::Storage) => finding(format!("`{name}` is removed, so {effect}"))
+        (None, Some(span), Area::Storage) => {
+            finding(format!("`{name}` is no longer a plain variable of a process, so {effect}"))
+                .help(format!("pass `--ignore {name}` if the program does not store it"))
+                .at(Version::New, Some(span))
+        }
+        (None, None, Area::Storage) => finding(format!("`{name}` is removed, so {effect}"))
             .help(format!("keep it under this name, or pass `--ignore {name}` if the value may be lost")),
     }
 }
@@ -126,6 +131,13 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
     let name = &new.name;
     if old.indices.len() != new.indices.len() {
         return breaking(format!("`{name}` has {} `[_]` instead of {}", new.indices.len(), old.indices.len()));
+    }
+    if old.is_declared && new.is_declared && old.is_divided != new.is_divided {
+        let (before, after) = if old.is_divided { ("by entry", "as one value") } else { ("as one value", "by entry") };
+        let message = format!("`{name}` was stored {before} and is now stored {after}, so the node refuses to start");
+        let help =
+            "undo the change of its indices: a variable is stored by entry only while all are fixed, like `self`";
+        return vec![Finding::new(new, Version::New, Impact::Breaking, message).help(help)];
     }
     match (old.role, new.role) {
         (Role::Messages(Some(before)), Role::Messages(Some(after))) if delivery(before) != delivery(after) => {
@@ -141,11 +153,13 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
     let entry = format!("{name}{}", "[_]".repeat(new.indices.len()));
     let filler = if matches!(new.role, Role::Messages(_)) { Filler::Nothing } else { Filler::Initial };
     let keys = old.indices.iter().zip(&new.indices).map(|both| (both, format!("{name}[key]"), Filler::Nothing));
-    let values = [old.values.first().zip(new.values.first()), old.values.last().zip(new.values.last())];
+    let mut values: Vec<_> =
+        old.values.iter().zip(&new.values).filter_map(|(a, b)| a.as_ref().zip(b.as_ref())).collect();
+    if values.is_empty() {
+        values.extend(old.values.iter().flatten().zip(new.values.iter().flatten()));
+    }
     let mut found = Vec::new();
-    for ((before, after), root, filler) in
-        keys.chain(values.into_iter().flatten().map(|both| (both, entry.clone(), filler)))
-    {
+    for ((before, after), root, filler) in keys.chain(values.into_iter().map(|both| (both, entry.clone(), filler))) {
         let mut add = |finding: Finding, path: &str| {
             let finding = Finding { path: format!("{root}{path}"), ..finding };
             // Both directions of the wire meet the same edit, and may reach it through different variants.
@@ -229,6 +243,11 @@ fn stored(item: &Item, kind: DifferenceKind, path: &str) -> Finding {
                 .help(format!("keep the {keep}, or {MIGRATE}"))
                 .at(Version::Old, variant.span)
         }
+        DifferenceKind::UnexpectedTag(tag) => finding(
+            Impact::Safe,
+            format!("a stored {} is loaded, although the new version never writes it", tag.text()),
+        )
+        .at(Version::Old, tag.span),
         DifferenceKind::Ambiguous(variant) => {
             finding(Impact::Breaking, format!("a stored {} lacks fields of several new variants", variant.text()))
                 .help(format!("keep a variant with exactly these fields, or {MIGRATE}"))
@@ -291,6 +310,12 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
     Some(match kind {
         DifferenceKind::MissingField(field, _) => one_sided(field, receiver),
         DifferenceKind::UnknownField(field) => one_sided(field, sender),
+        DifferenceKind::UnexpectedTag(tag) => {
+            let text = tag.text();
+            let message =
+                format!("{to} nodes never write {text} here, but their type holds it, so they receive it at once");
+            finding(Impact::Safe, message).at(sender, tag.span)
+        }
         DifferenceKind::UnknownVariant(variant) => {
             let text = variant.text();
             let is_lossy = matches!(item.role, Role::Messages(Some(link)) if delivery(link) == Standard::LossyLink);

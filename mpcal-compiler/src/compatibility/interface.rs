@@ -1,10 +1,10 @@
 //! The interface of a model to its other versions: the values that its nodes send and store.
 
 use super::{Area, Scope};
-use crate::back::rust::Layouts;
+use crate::back::rust::{Layouts, ParameterUse};
 use crate::base::source::Span;
 use crate::ir::layout::Layout;
-use crate::ir::resolved::{Argument, Model, Standard, VariableId, VariableKind};
+use crate::ir::resolved::{ArchetypeId, Argument, Model, Standard, VariableId, VariableKind};
 use crate::middle::infer::TypedModel;
 
 /// The values of one variable or archetype that are sent or stored.
@@ -20,8 +20,11 @@ pub(super) struct Item {
     pub(super) is_declared: bool,
     /// The layout of each `[_]` index.
     pub(super) indices: Vec<Layout>,
-    /// The layouts of the values: one, or those of writes and of reads if the two differ.
-    pub(super) values: Vec<Layout>,
+    /// The layouts of the values that are written and read. Behind a mapping macro, the two can differ, and one is `None`
+    /// if no process accesses the variable in that way.
+    pub(super) values: [Option<Layout>; 2],
+    /// `true` if a generated deployment stores each entry of the variable under a name of its own.
+    pub(super) is_divided: bool,
 }
 
 /// The kind of resource that holds an [`Item`].
@@ -47,8 +50,18 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
     let mut all: Vec<Item> = Vec::new();
     for (n, archetype) in model.archetypes.iter().enumerate() {
         let own = |name: String, span, role, layout| {
-            let (keys, values) = (vec![name.clone()], vec![layout]);
-            Item { area: Area::Storage, name, keys, span, role, is_declared: true, indices: Vec::new(), values }
+            let (keys, values) = (vec![name.clone()], [Some(layout), None]);
+            Item {
+                area: Area::Storage,
+                name,
+                keys,
+                span,
+                role,
+                is_declared: true,
+                indices: Vec::new(),
+                values,
+                is_divided: false,
+            }
         };
         if archetype.is_durable || scope.durable.iter().any(|name| **name == *archetype.name) {
             all.push(own(archetype.name.to_string(), archetype.span, Role::Archetype, layouts.of_archetype(n)));
@@ -61,7 +74,11 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
         for at in 0..archetype.parameters.len() {
             for item in parameter_items(typed, layouts, n, at) {
                 match all.iter_mut().find(|known| known.area == item.area && known.keys[0] == item.keys[0]) {
-                    Some(known) => known.keys.extend(item.keys),
+                    Some(known) => {
+                        known.keys.extend(item.keys);
+                        known.is_divided &= item.is_divided;
+                        known.values.iter_mut().zip(item.values).for_each(|(own, other)| *own = own.take().or(other));
+                    }
                     None => all.push(item),
                 }
             }
@@ -72,24 +89,26 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
 
 /// Returns the items behind the parameter `at` of archetype `n`, for each process that runs the archetype.
 fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usize) -> Vec<Item> {
-    let TypedModel { model, types, .. } = typed;
+    let TypedModel { model, normal, types } = typed;
     let (archetype, mut found) = (&model.archetypes[n], Vec::new());
     let parameter = archetype.parameters[at];
     let Some(sides) = types.refs.get(&parameter) else { return found };
+    let usage = ParameterUse::of(model, normal, ArchetypeId(n as u32), parameter);
     let qualified = format!("{}.{}", archetype.name, model.variable(parameter).name);
-    let item = |area, role, is_declared, variable: VariableId, via: &str| {
+    let item = |area, role: Role, is_declared, variable: VariableId, via: &str| {
         let declaration = model.variable(variable);
         let name =
             if declaration.kind == VariableKind::Global { declaration.name.to_string() } else { qualified.clone() };
-        let mut values = vec![layouts.of(&sides.write), layouts.of(&sides.read)];
-        values.dedup_by_key(|layout| layout.hash);
+        let values = [(usage.is_written, &sides.write), (usage.is_read, &sides.read)]
+            .map(|(is_used, t)| (is_used || role != Role::Messages(None)).then(|| layouts.of(t)));
+        let is_divided = role == Role::Variable && sides.indices.len() == 1 && usage.has_fixed_entries;
         // A generated deployment identifies a resource by its variable. A hand-written program may use any name.
         let keys = match is_declared {
             true => vec![name.clone()],
             false => vec![format!("{name} via {via}"), qualified.clone(), name.clone()],
         };
         let indices = sides.indices.iter().map(|index| layouts.of(index)).collect();
-        Item { area, name, keys, span: declaration.span, role, is_declared, indices, values }
+        Item { area, name, keys, span: declaration.span, role, is_declared, indices, values, is_divided }
     };
     let instances: Vec<_> = model.processes.iter().filter(|process| process.archetype.index() == n).collect();
     if instances.is_empty() && !declares_storage(model) {

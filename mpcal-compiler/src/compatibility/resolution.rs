@@ -26,6 +26,8 @@ pub(super) enum DifferenceKind {
     UnknownField(Field),
     /// A variant of the writer that no variant of the reader accepts.
     UnknownVariant(Layout),
+    /// A string or model value that the reader's type accepts, although the reader's model never writes it there.
+    UnexpectedTag(Layout),
     /// A record of the writer that could be completed to several variants of the reader.
     Ambiguous(Layout),
     /// Two variants of a set's elements or a function's keys that become the same variant.
@@ -273,6 +275,13 @@ impl Resolver {
             self.report(&inner(field), DifferenceKind::UnknownField(field.clone()));
         }
         for field in read {
+            let is_open = !field.layout.is_tag() && field.written.is_tag();
+            if let Some(own) = find(written, field.name).filter(|own| is_open && own.written.is_tag()) {
+                let is_new = |tag: &&Layout| field.written.variants().iter().all(|known| known.hash != tag.hash);
+                for tag in own.written.variants().iter().filter(is_new) {
+                    self.report(&inner(field), DifferenceKind::UnexpectedTag(tag.clone()));
+                }
+            }
             match find(written, field.name) {
                 Some(own) if own.layout.hash == field.layout.hash => {}
                 Some(own) => self.resolve(&own.written, &field.layout, &inner(field)),

@@ -9,8 +9,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::types::Tag;
 
-/// The maximum number of fields or variants that the text of a layout lists.
-const MAX_LISTED: usize = 6;
+/// The number of bytes after which the text of a layout leaves out further fields or variants.
+const MAX_LIST_BYTES: usize = 60;
 
 /// The encoding of a type. Clones share their parts, because one record type can occur in many places.
 #[derive(Clone, Debug)]
@@ -63,7 +63,7 @@ pub(crate) struct Field {
 
 impl Hash for Field {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.name, &self.layout).hash(state);
+        (self.name, &self.layout, &self.written).hash(state);
     }
 }
 
@@ -124,8 +124,9 @@ impl Layout {
     /// Describes the layout briefly. A record shows its field names, and the values of the fields that are constant.
     pub(crate) fn text(&self) -> String {
         let list = |mut parts: Vec<String>, separator: &str| {
-            if parts.len() > MAX_LISTED {
-                parts.splice(MAX_LISTED.., ["...".to_owned()]);
+            if let Some(count) = (1..parts.len()).find(|count| parts[..*count].concat().len() > MAX_LIST_BYTES) {
+                parts.truncate(count);
+                parts.push("...".to_owned());
             }
             parts.join(separator)
         };

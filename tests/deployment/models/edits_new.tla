@@ -15,6 +15,7 @@ Table == [
   newKind |-> {[kind |-> "put", h |-> 1], [kind |-> "get"], [kind |-> "scan", from |-> 1]},
   oldKind |-> {[sort |-> "put", i |-> 1], [sort |-> "get"]},
   secondKind |-> {[op |-> "put", j |-> 1], [op |-> "get"]},
+  sameFields |-> {[verb |-> "put"], [verb |-> "get"]},
   split |-> {[tag |-> "left", k |-> 1, hops |-> 1], [tag |-> "right", k |-> 1]},
   untagged |-> {[l |-> 1], [l |-> 1, hops |-> 1]},
   widened |-> {1, Nil},

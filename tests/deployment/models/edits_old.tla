@@ -15,6 +15,7 @@ Table == [
   newKind |-> {[kind |-> "put", h |-> 1], [kind |-> "get"]},
   oldKind |-> {[sort |-> "put", i |-> 1], [sort |-> "get"], [sort |-> "scan", from |-> 1]},
   secondKind |-> {[op |-> "put", j |-> 1]},
+  sameFields |-> {[verb |-> "put"]},
   split |-> {[tag |-> "left", k |-> 1], [tag |-> "right", k |-> 1]},
   untagged |-> {[l |-> 1]},
   widened |-> {1},

@@ -8,6 +8,7 @@
 //! The types that this module defines get their names after all others, so a deployment renames nothing.
 
 mod api;
+pub(super) mod summary;
 mod uses;
 
 use std::collections::{BTreeSet, HashMap, HashSet};

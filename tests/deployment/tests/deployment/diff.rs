@@ -91,6 +91,11 @@ fn observed<Old: Data, New: Data>(before: Old, after: New) -> Effect {
 #[test]
 fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
     let (comparison, before, after) = (edits(), old::Constants {}.table().unwrap(), new::Constants {}.table().unwrap());
+    let at_once = "old nodes never write \"get\" here, but their type holds it, so they receive it at once";
+    assert!(comparison
+        .findings
+        .iter()
+        .any(|finding| finding.path == "net.sameFields{_}.verb" && finding.message == at_once));
     let mut mismatches = Vec::new();
     macro_rules! rows {
         ($($field:ident $name:literal: $is_loaded:literal, $to_new:literal, $to_old:literal;)*) => {$(
@@ -112,6 +117,7 @@ fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
         new_kind "newKind": true, true, false;
         old_kind "oldKind": false, false, true;
         second_kind "secondKind": true, true, false;
+        same_fields "sameFields": true, true, true;
         split "split": true, true, true;
         untagged "untagged": true, true, false;
         widened "widened": true, true, false;
@@ -194,6 +200,10 @@ fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
     check(
         &[("MaxOrders,", "MaxOrders, Limit,"), (">= order.amount", ">= order.amount + Limit")],
         &["Wire Breaking at Limit: the constant `Limit` is new"],
+    );
+    check(
+        &[("receipts := account[self]", "receipts := account[order.to]")],
+        &["Storage Breaking at account: `account` was stored by entry and is now stored as one value"],
     );
     check(&[("--mpcal Branches", "--mpcal Bank")], &["Wire Breaking at Bank: the model is renamed"]);
 }

@@ -1,0 +1,27 @@
+//! A summary of how an archetype uses a parameter, for comparing two versions of a model.
+
+use super::uses::{accesses, fixed_variables, is_fixed};
+use crate::ir::normal::Normal;
+use crate::ir::resolved::{ArchetypeId, Model, VariableId};
+
+/// The ways in which an archetype accesses one `ref` parameter.
+pub(crate) struct ParameterUse {
+    pub(crate) is_read: bool,
+    pub(crate) is_written: bool,
+    /// `true` if each access has one index that is known when the process starts, such as `self`. A deployment stores a
+    /// variable by entry if this holds for all its uses.
+    pub(crate) has_fixed_entries: bool,
+}
+
+impl ParameterUse {
+    pub(crate) fn of(model: &Model, normal: &Normal, archetype: ArchetypeId, parameter: VariableId) -> Self {
+        let (all, fixed) = (accesses(model, normal, archetype, parameter), fixed_variables(model, normal, archetype));
+        Self {
+            is_read: all.iter().any(|access| !access.is_write),
+            is_written: all.iter().any(|access| access.is_write),
+            has_fixed_entries: all
+                .iter()
+                .all(|access| matches!(access.indices[..], [index] if is_fixed(index, &fixed))),
+        }
+    }
+}
