@@ -51,6 +51,7 @@
 
 mod compat;
 mod datagrams;
+mod deployment;
 mod disk;
 mod faults;
 mod host;
@@ -78,6 +79,7 @@ use mpcal_runtime::host::within;
 use mpcal_runtime::{Inspection, LogPosition, StepEffects};
 use tokio::time::sleep;
 
+pub use self::deployment::SimulatedCluster;
 use self::host::SimulatedHost;
 pub use self::plan::{Fault, Faults, Plan};
 pub use self::seeds::{check, CheckSummary};

@@ -9,6 +9,7 @@ mod network;
 mod opaque;
 mod opaque_compiler;
 mod opaque_values;
+mod simulation;
 mod upgrades;
 mod warnings;
 mod wiring;

@@ -1,0 +1,211 @@
+//! Generated deployments as simulated nodes, and the workload's access to their processes.
+//!
+//! Each node runs one more service, which publishes the node's handle for as long as that incarnation lives.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::{pending, Future};
+use std::sync::Arc;
+
+use mpcal_runtime::deploy::wiring::Wiring;
+use mpcal_runtime::deploy::{self, BoxError, Cluster, Deployment, NodeHandle, ProcessHandle};
+use mpcal_runtime::host::Boxed;
+use tokio::sync::watch;
+
+use super::Simulation;
+
+/// The port of the first node in the default layout of a cluster.
+const BASE_PORT: u16 = 7000;
+
+/// A node's [`NodeHandle`], whose type depends on the version of the model that the node runs.
+type AnyNode = Arc<dyn Any + Send + Sync>;
+
+/// The workload's access to the nodes of a [deployed](Simulation::deploy) model. Clones refer to the same nodes.
+///
+/// A handle to a node or process belongs to one incarnation of the node, and stops working when the node crashes or is
+/// upgraded. The methods of this type always find the current incarnation.
+///
+/// Handles do not use the simulated network. The workload acts like a client on the node's own machine, which a
+/// partition does not cut off.
+#[derive(Clone)]
+pub struct SimulatedCluster {
+    names: Arc<[String]>,
+    /// The nodes that are up, by name.
+    running: Arc<watch::Sender<BTreeMap<String, AnyNode>>>,
+}
+
+/// The entry of one incarnation in [`SimulatedCluster::running`]. Dropping it removes the entry.
+struct Registration {
+    cluster: SimulatedCluster,
+    name: String,
+    node: AnyNode,
+}
+
+impl Drop for Registration {
+    fn drop(&mut self) {
+        // The next incarnation may have started before the tasks of this one are dropped.
+        self.cluster
+            .running
+            .send_modify(|all| all.retain(|name, node| *name != self.name || !Arc::ptr_eq(node, &self.node)));
+    }
+}
+
+impl Simulation {
+    /// Adds all nodes of a generated deployment, as laid out by [`Deployment::loopback`]: one node for each process,
+    /// with names such as `server-1`.
+    ///
+    /// # Panics
+    /// If a constant has no value, or if an `ASSUME` of the model does not hold.
+    pub fn deploy<M: Wiring>(&mut self, deployment: &Deployment<M>) -> SimulatedCluster {
+        self.deploy_cluster(deployment, &default_layout(deployment))
+    }
+
+    /// Adds the nodes of `cluster`, which run a generated deployment. Use this method instead of
+    /// [`deploy`](Self::deploy) to change the cluster's settings, or to put several processes on one node.
+    ///
+    /// A node that cannot start, for example because a binding is missing, fails the run.
+    pub fn deploy_cluster<M: Wiring>(
+        &mut self,
+        deployment: &Deployment<M>,
+        cluster: &Cluster<M::Constants>,
+    ) -> SimulatedCluster {
+        let names = cluster.names().map(str::to_owned).collect();
+        let simulated = SimulatedCluster { names, running: Arc::new(watch::Sender::new(BTreeMap::new())) };
+        for name in cluster.names() {
+            self.node(name, simulated.program(deployment, cluster, name));
+        }
+        simulated
+    }
+
+    /// Replaces the program of each node of `simulated` with `deployment`, in a [rolling upgrade](Self::upgrade). The
+    /// new deployment may be that of another version of the model: its nodes have the setting `accept_other_versions`.
+    ///
+    /// # Panics
+    /// In the cases of [`deploy`](Self::deploy), or if the two deployments have different nodes.
+    pub fn upgrade_deployment<M: Wiring>(
+        &mut self,
+        simulated: &SimulatedCluster,
+        deployment: &Deployment<M>,
+    ) -> &mut Self {
+        self.upgrade_cluster(simulated, deployment, &default_layout(deployment))
+    }
+
+    /// Upgrades the nodes of `simulated` like [`upgrade_deployment`](Self::upgrade_deployment), to the layout and
+    /// settings of `cluster`.
+    ///
+    /// # Panics
+    /// If `cluster` does not have the nodes of `simulated`.
+    pub fn upgrade_cluster<M: Wiring>(
+        &mut self,
+        simulated: &SimulatedCluster,
+        deployment: &Deployment<M>,
+        cluster: &Cluster<M::Constants>,
+    ) -> &mut Self {
+        let (old, new): (_, Vec<_>) = (simulated.names(), cluster.names().collect());
+        assert!(
+            old.len() == new.len() && old.iter().all(|name| new.contains(&name.as_str())),
+            "the upgrade has the nodes {new:?}, but the cluster has {old:?}: pass a `Cluster` with the same names"
+        );
+        let mut cluster = cluster.clone();
+        cluster.settings.accept_other_versions = true;
+        for name in cluster.names() {
+            self.upgrade(name, simulated.program(deployment, &cluster, name));
+        }
+        self
+    }
+}
+
+fn default_layout<M: Wiring>(deployment: &Deployment<M>) -> Cluster<M::Constants> {
+    deployment.loopback(BASE_PORT).unwrap_or_else(|error| panic!("cannot deploy {}: {error}", M::NAME))
+}
+
+impl SimulatedCluster {
+    /// Returns the names of the nodes, by which faults refer to them.
+    #[must_use]
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Returns the node `name`, or `None` if it is down or runs a model whose constants do not have the type `C`.
+    #[must_use]
+    pub fn node<C: Any + Send + Sync>(&self, name: &str) -> Option<NodeHandle<C>> {
+        self.running.borrow().get(name)?.downcast_ref().cloned()
+    }
+
+    /// Returns the handle of the process `id`, or `None` if its node is down or runs another version of the model. `H` is
+    /// the generated handle type of the process's declaration.
+    #[must_use]
+    pub fn try_process<H: ProcessHandle>(&self, id: impl Into<H::Id>) -> Option<H> {
+        find::<H>(&self.running.borrow(), &id.into()).map(|(process, _)| process)
+    }
+
+    /// Waits until the process `id` runs in the version of the model that `H` belongs to, and returns its handle.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn process<H: ProcessHandle>(&self, id: impl Into<H::Id>) -> H {
+        self.wait_for::<H>(&id.into()).await.0
+    }
+
+    /// Waits for the [process](Self::process) `id`, and runs `work` with its handle. Returns `None`, and cancels the
+    /// work, if the node goes down first. A request that `work` has sent may then have taken effect or not.
+    pub async fn with_process<H: ProcessHandle, F: Future>(
+        &self,
+        id: impl Into<H::Id>,
+        work: impl FnOnce(H) -> F,
+    ) -> Option<F::Output> {
+        let (process, node) = self.wait_for::<H>(&id.into()).await;
+        let mut changes = self.running.subscribe();
+        tokio::select! {
+            biased;
+            output = work(process) => Some(output),
+            _ = changes.wait_for(|all| all.values().all(|other| !Arc::ptr_eq(other, &node))) => None,
+        }
+    }
+
+    async fn wait_for<H: ProcessHandle>(&self, id: &H::Id) -> (H, AnyNode) {
+        let mut changes = self.running.subscribe();
+        loop {
+            if let Some(found) = find::<H>(&changes.borrow_and_update(), id) {
+                return found;
+            }
+            changes.changed().await.expect("`self` holds the sender");
+        }
+    }
+
+    /// Returns the program of the node `name`.
+    fn program<M: Wiring>(
+        &self,
+        deployment: &Deployment<M>,
+        cluster: &Cluster<M::Constants>,
+        name: &str,
+    ) -> impl FnMut() -> Boxed<deploy::Result<()>> + Send + use<M> {
+        let simulated = self.clone();
+        let deployment = deployment.clone().serve(move |node| {
+            let (name, node): (_, AnyNode) = (node.name().to_owned(), Arc::new(node));
+            simulated.running.send_modify(|all| drop(all.insert(name.clone(), node.clone())));
+            let registration = Registration { cluster: simulated.clone(), name, node };
+            async move {
+                let _registration = registration;
+                pending::<Result<(), BoxError>>().await
+            }
+        });
+        let (cluster, name) = (cluster.clone(), name.to_owned());
+        move || Box::pin(deployment.run_node(&cluster, &name)) as Boxed<_>
+    }
+}
+
+/// Finds the process `id` among the `running` nodes, and returns it with its node.
+fn find<H: ProcessHandle>(running: &BTreeMap<String, AnyNode>, id: &H::Id) -> Option<(H, AnyNode)> {
+    running.values().find_map(|node| {
+        let process = node.downcast_ref::<NodeHandle<H::Constants>>()?.process::<H>(id.clone()).ok()?;
+        Some((process, node.clone()))
+    })
+}
+
+impl fmt::Debug for SimulatedCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SimulatedCluster").field("names", &self.names).finish_non_exhaustive()
+    }
+}
