@@ -25,6 +25,10 @@ use crate::base::error::panic_text;
 use crate::host::{self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings};
 use crate::resource::local::queue::Queue;
 
+/// The reason for refusing a node that a peer's name leads to, but that is not that peer.
+const WRONG_NODE: &str =
+    "a peer's name resolves to a node that hosts none of its mailboxes: if this persists, check the address book";
+
 /// This node's network endpoint for one set of mailboxes. It holds the state that all connections share, such as the
 /// local inboxes and the list of peers.
 pub(super) struct Endpoint<M> {
@@ -103,6 +107,11 @@ impl<M: Message> Endpoint<M> {
                     Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config, &self.versions).await?;
                 handshake.send_info(&self.info(true)).await?;
                 let remote = handshake.authenticate().await?;
+                // A stale name may lead to another node, whose traffic would hide from `moved_from` that it is wrong.
+                let hosts_none = !peer.outboxes.iter().any(|(index, _)| remote.mailboxes.contains(index));
+                if hosts_none && peer.address.socket_addr().is_none() {
+                    return Err(handshake.refuse(WRONG_NODE).await);
+                }
                 handshake.warn_if_outdated(&peer.address);
                 Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard))).await
             })

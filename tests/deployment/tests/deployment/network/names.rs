@@ -65,6 +65,22 @@ fn silent_refusing_and_foreign_addresses_do_not_stall_the_last() {
     });
 }
 
+#[test]
+fn a_stale_name_that_leads_to_another_node_does_not_capture_messages() {
+    run(calm(1).bind_name("two", [OLD]), |world| async move {
+        // With frequent heartbeats, a connection to the wrong node is never silent.
+        let config = MailboxConfig { heartbeat: SECOND / 10, ..config(Delivery::Reliable) };
+        let _three = receiver(3, "10.0.0.2:7000", &config).await;
+        let mut two = receiver(2, "10.0.0.3:7000", &config).await;
+        let mut from = sender(&book(&[(2, "two:7000")]), &config);
+        send(&mut from, 2, 20).await?;
+        host::sleep(2 * SECOND).await;
+        world.bind_name("two", [NEW]);
+        assert_eq!(receive(&mut two, 2, 3 * SECOND).await, Some(20));
+        Ok(())
+    });
+}
+
 /// Returns the time from the rebinding of a name to the first delivery at the new address. The old machine has
 /// vanished `outage` earlier, and the sender sends ten messages per second throughout.
 fn time_to_rejoin(seed: u64, delivery: Delivery, outage: Duration) -> Duration {
