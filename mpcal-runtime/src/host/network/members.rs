@@ -1,7 +1,7 @@
 //! The IP addresses of a cluster's members, which a listener needs to tell members from strangers.
 //!
 //! Members' names are resolved when the list changes, and again when a connection arrives from an unknown IP address.
-//! An idle node therefore makes no queries, and a flood causes at most one query per name and second.
+//! The list is therefore not polled, and a flood causes at most one query per name and second.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
