@@ -15,7 +15,6 @@ use super::branches::Branch;
 use super::fault::{location, Eval, Fault};
 use super::inputs::Input;
 use super::lower::parameter;
-use super::opaque::RecordedRead;
 use super::program::{Process, Program, VariableLocation};
 use super::section::Transition;
 use super::step_matching::StepMatcher;
@@ -62,7 +61,7 @@ pub(super) struct EvalContext<'r> {
     /// trace validation sets it.
     pub(super) forced_choice: Option<(BoundId, Value)>,
     /// The result that the read being replayed must have. Only trace validation sets it.
-    pub(super) recorded_read: Option<RecordedRead>,
+    pub(super) recorded_read: Option<Value>,
     /// The global variables that the current path has assigned, with their values from before the step.
     old_values: Vec<(u16, Value)>,
     /// The values that global variables had when the step under trace validation began, as (variable index, value).

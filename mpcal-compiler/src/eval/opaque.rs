@@ -5,15 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use mpcal_eval::embedded::Handle;
-use mpcal_values::{opaque, Value};
+use mpcal_values::{opaque, Set, Value};
 
 use super::context::EvalContext;
 use super::inputs::Transitive;
 use super::predicate::StateView;
 use super::program::Program;
+use crate::base::operators::Op;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{BoundId, ConstantId, Expr, ExprKind, Formula, Role};
+use crate::ir::resolved::{BoundId, ConstantId, Expr, ExprKind, Formula, Literal, Model, OperatorId, Role};
 
 impl Program {
     /// Returns `true` if a `@rust` annotation binds a constant of the model to a Rust type.
@@ -31,6 +31,21 @@ impl Program {
             let Value::Set(elements) = set else { continue };
             for value in values.iter().filter(|value| opaque::set_of(value) == Some(name)) {
                 elements.insert(value.clone());
+            }
+        }
+        for id in &self.opaque_sets {
+            let constant = &self.model.constants[id.index()];
+            program.narrowed_sets.push((program.model.new_bound(constant.name, constant.span, 0), *id));
+        }
+        let is_opaque = |e: &Expr| matches!(e.kind, ExprKind::Constant(id) if self.opaque_sets.contains(&id));
+        let uses = Transitive::new(&self.model, |e: &Expr| is_opaque(e).then_some(()));
+        let mentions = (0..self.model.operators.len()).map(|at| !uses.of_operator(OperatorId(at as u32)).is_empty());
+        let narrowing = Narrowing { model: &self.model, names: &program.narrowed_sets, mentions: mentions.collect() };
+        for body in &mut program.normal.mapping_macros {
+            narrowing.read_block(&mut body.read);
+            for &(bound, id) in &program.narrowed_sets {
+                let value = program.model.expr(ExprKind::Constant(id), self.model.constants[id.index()].span);
+                body.read.insert(0, Step::Let { bound, value, author: false });
             }
         }
         program
@@ -72,55 +87,119 @@ impl Program {
         for state in states.iter().flatten() {
             let locals = state.processes.iter().flat_map(|process| self.variables(process)).map(|(_, value)| value);
             for value in state.globals.iter().copied().chain(locals) {
-                opaque::for_each(value, &mut |own, element| {
-                    if own == name {
-                        elements.insert(element.clone());
-                    }
-                });
+                insert_elements(name, value, elements);
             }
         }
         set
     }
 }
 
-/// The opaque values in the logged result of a read through a mapping macro.
+/// A rewriter of the sets from which a mapping macro chooses the result of a read.
 ///
-/// A log can have thousands of opaque values. A `with` whose name the macro yields need only try those of the result.
-pub(super) struct RecordedRead {
-    yielded: BTreeSet<BoundId>,
-    values: BTreeSet<Value>,
+/// A log can have thousands of opaque values, and a macro may combine several sets. To reproduce one logged read, only
+/// the values in its result are needed. Such a use of an opaque set is therefore replaced by a name, which the `read`
+/// block binds to the whole set, and a [replay](EvalContext::recorded_set) to those values.
+struct Narrowing<'p> {
+    model: &'p Model,
+    /// The name that stands for each opaque set.
+    names: &'p [(BoundId, ConstantId)],
+    /// `true` for each operator that mentions an opaque set.
+    mentions: Vec<bool>,
 }
 
-impl RecordedRead {
-    /// Returns the restriction for a `read` block that must yield `result`, or `None` if `program` needs none.
-    pub(super) fn of(program: &Program, read: &[Step], result: &Value) -> Option<Self> {
-        program.opaque_sets.first()?;
-        let (mut yielded, mut values) = (BTreeSet::new(), BTreeSet::new());
-        for step in read {
+impl Narrowing<'_> {
+    /// Rewrites the sets of the `with` statements in `read` whose names the macro yields.
+    fn read_block(&self, read: &mut [Step]) {
+        let mut yielded = BTreeSet::new();
+        for step in &*read {
             step.each(&mut |step| {
-                let Step::Yield(e) = step else { return };
-                let mut parts = vec![e];
-                while let Some(part) = parts.pop() {
-                    match &part.kind {
-                        ExprKind::Bound(bound) => _ = yielded.insert(*bound),
-                        ExprKind::Record(_) | ExprKind::Tuple(_) | ExprKind::Set(_) => {
-                            part.each_child(&mut |child| parts.push(child));
-                        }
-                        _ => {}
-                    }
+                if let Step::Yield(e) = step {
+                    contained_names(e, &mut yielded);
                 }
             });
         }
-        opaque::for_each(result, &mut |_, value| _ = values.insert(value.clone()));
-        Some(Self { yielded, values })
+        for step in read {
+            step.each_mut(&mut |step| match step {
+                Step::Pick { bound, set } if yielded.contains(&*bound) => self.set(set),
+                _ => {}
+            });
+        }
+    }
+
+    /// Rewrites `set`, of which only an element that is part of the result is needed.
+    fn set(&self, set: &mut Expr) {
+        match &mut set.kind {
+            ExprKind::Constant(id) => {
+                let id = *id;
+                if let Some(&(name, _)) = self.names.iter().find(|(_, own)| *own == id) {
+                    set.kind = ExprKind::Bound(name);
+                }
+            }
+            ExprKind::Call(id, arguments) if arguments.is_empty() && self.mentions[id.index()] => {
+                let operator = &self.model.operators[id.index()];
+                if !operator.recursive {
+                    set.kind = operator.body.kind.clone();
+                    self.set(set);
+                }
+            }
+            ExprKind::Builtin(op, operands) => match op.id {
+                Op::Union | Op::Product => operands.iter_mut().for_each(|operand| self.set(operand)),
+                Op::Difference => self.set(&mut operands[0]),
+                _ => {}
+            },
+            ExprKind::RecordSet(fields) => fields.iter_mut().for_each(|(_, field)| self.set(field)),
+            ExprKind::Filter(binding, _) => self.set(&mut binding.set),
+            ExprKind::Map(element, bindings) => {
+                let mut contained = BTreeSet::new();
+                contained_names(element, &mut contained);
+                for binding in bindings {
+                    if binding.names.iter().all(|name| contained.contains(name)) {
+                        self.set(&mut binding.set);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Adds the bound names whose values are parts of the value of `e` to `found`.
+fn contained_names(e: &Expr, found: &mut BTreeSet<BoundId>) {
+    match &e.kind {
+        ExprKind::Bound(name) => _ = found.insert(*name),
+        ExprKind::Record(_) | ExprKind::Tuple(_) | ExprKind::Set(_) => {
+            e.each_child(&mut |part| contained_names(part, found));
+        }
+        _ => {}
     }
 }
 
 impl EvalContext<'_> {
-    /// Returns `false` if binding `bound` to `element` cannot lead to the result of the read that is being replayed.
-    pub(super) fn may_yield(&self, bound: BoundId, element: Handle) -> bool {
-        let Some(read) = self.recorded_read.as_ref().filter(|read| read.yielded.contains(&bound)) else { return true };
-        let element = self.session().export(element);
-        !element.is_ok_and(|element| opaque::set_of(&element).is_some() && !read.values.contains(&element))
+    /// Returns the value of `name` if it stands for an opaque set and a logged read is being replayed: the set's
+    /// samples, and its elements in the result of the read.
+    pub(super) fn recorded_set(&self, name: BoundId) -> Option<Value> {
+        let result = self.recorded_read.as_ref()?;
+        let (_, id) = self.program.narrowed_sets.iter().find(|(own, _)| *own == name)?;
+        let constant = &self.program.model.constants[id.index()];
+        let mut elements = match constant.given.as_ref() {
+            Some(Literal::Set(samples)) => samples.iter().filter_map(sample).collect(),
+            _ => Set::new(),
+        };
+        insert_elements(&constant.name, result, &mut elements);
+        Some(Value::Set(elements))
     }
+}
+
+fn sample(literal: &Literal) -> Option<Value> {
+    let Literal::Model(name) = literal else { return None };
+    Some(Value::Model((&**name).into()))
+}
+
+/// Adds the elements of the opaque set `name` that occur inside `value` to `elements`.
+fn insert_elements(name: &str, value: &Value, elements: &mut Set<Value>) {
+    opaque::for_each(value, &mut |own, element| {
+        if own == name {
+            elements.insert(element.clone());
+        }
+    });
 }

@@ -14,7 +14,8 @@ use crate::base::symbol::Symbol;
 use crate::compilation::Compilation;
 use crate::ir::normal::{Body, End, Normal, Section};
 use crate::ir::resolved::{
-    ConstantId, ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification, VariableId,
+    BoundId, ConstantId, ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification,
+    VariableId,
 };
 use crate::ir::translated::TranslatedNames;
 use crate::ir::trees::CheckableModel;
@@ -52,6 +53,8 @@ pub struct Program {
     pub(super) observed_sets: Vec<ConstantId>,
     /// `true` if the opaque sets have the values of a real run, which may be many and need not be known in advance.
     pub(super) has_real_values: bool,
+    /// The name that stands for each opaque set where a mapping macro chooses the result of a read from it.
+    pub(super) narrowed_sets: Vec<(BoundId, ConstantId)>,
     /// For each variable of the model, the part of a state that holds its value. The vector is indexed by variable id.
     locations: Vec<VariableLocation>,
     /// The names that the PlusCal translation declares, which properties may mention.
@@ -200,6 +203,7 @@ impl Program {
             opaque_sets: Vec::new(),
             observed_sets: Vec::new(),
             has_real_values: false,
+            narrowed_sets: Vec::new(),
             locations,
             names: TranslatedNames::default(),
             watch: None,
@@ -248,6 +252,7 @@ impl Program {
             opaque_sets: self.opaque_sets.clone(),
             observed_sets: Vec::new(),
             has_real_values: false,
+            narrowed_sets: Vec::new(),
             locations: self.locations.clone(),
             names: self.names.clone(),
             watch: None,

@@ -374,6 +374,10 @@ impl<'r> EvalContext<'r> {
     /// Executes `step`, which the steps in `rest` follow.
     fn step(&mut self, step: &'r Step, rest: &'r [Step]) -> Result<(), PathStop> {
         match step {
+            Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => {
+                let set = self.session().import(&set);
+                self.bind(*bound, Ok(set));
+            }
             Step::Let { bound, value, .. } => {
                 // As in TLC, an error in the value is reported only when the name is used.
                 let value = self.evaluate(value, |_, value| Ok(value));
@@ -391,7 +395,7 @@ impl<'r> EvalContext<'r> {
                 let filter = self.filter_of(rest);
                 let element = self.pick(set, |run, element| {
                     run.bind(*bound, Ok(element));
-                    run.may_yield(*bound, element) && !matches!(run.steps(filter), Err(PathStop::Blocked))
+                    !matches!(run.steps(filter), Err(PathStop::Blocked))
                 })?;
                 self.bind(*bound, Ok(element));
             }

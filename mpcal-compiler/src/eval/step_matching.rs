@@ -19,7 +19,6 @@ use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::context::{part, EvalContext};
-use super::opaque::RecordedRead;
 use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors};
 use crate::base::source::Span;
@@ -417,7 +416,7 @@ impl<'r> EvalContext<'r> {
         } else {
             // The macro must choose the logged value, so the other elements of its set need not be tried.
             self.forced_choice = yielded_name(&body.read).map(|bound| (bound, recorded.clone()));
-            self.recorded_read = RecordedRead::of(self.program, &body.read, &recorded);
+            self.recorded_read = Some(recorded.clone());
             let read = self.mapping(*variable, indices.clone(), None, &body.read);
             (self.forced_choice, self.recorded_read) = (None, None);
             if read? != Some(Ok(recorded)) {

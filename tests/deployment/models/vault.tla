@@ -30,8 +30,8 @@ Request == [key : Keys, value : MaybeValue, order : Orders]
     read {
       await $variable < MaxRequests;
       $variable := $variable + 1;
-      with (key \in Keys; value \in MaybeValue; order \in Orders) {
-        yield [key |-> key, value |-> value, order |-> order];
+      with (wish \in {[key |-> k, value |-> v, order |-> o] : k \in Keys, v \in MaybeValue, o \in Orders}) {
+        yield wish;
       };
     }
     write { assert FALSE; }
@@ -90,9 +90,9 @@ TypeOK == kv \in [DOMAIN kv -> Values] /\ DOMAIN kv \subseteq Keys /\ orders \su
 
 NoValueIsStoredTwice == \A v \in Values : \A a, b \in DOMAIN kv : kv[a] = v /\ kv[b] = v => a = b
 
-KeysStay == \A k \in Keys : [][k \in DOMAIN kv => k \in DOMAIN kv']_kv
+KeysStay == \A k \in Keys : [][(k \in DOMAIN kv) => k \in DOMAIN kv']_kv
 
-KeysAreNeverReplaced == \A k \in Keys : [][k \in DOMAIN kv => kv'[k] = kv[k]]_kv
+KeysAreNeverReplaced == \A k \in Keys : [][(k \in DOMAIN kv) => kv'[k] = kv[k]]_kv
 
 OrdersAreKept == \A o \in Orders : (o \in orders) ~> (o \in orders)
 =============================================================================
