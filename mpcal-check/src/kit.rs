@@ -10,7 +10,8 @@
 //!    steps of the other processes that change the macro's variable in the model. Every read must return the observed
 //!    value, and no access may block forever where the macro would let it proceed.
 //!
-//! If no such execution exists, the test shrinks the steps and faults of the failing case, and reports the result.
+//! If no such execution exists, the test shrinks the steps and faults of the failing case, and reports the result. A
+//! case is inconclusive if the search reaches its state limit first. The test fails if most cases are inconclusive.
 //!
 //! # Examples
 //!
@@ -60,6 +61,7 @@ pub struct RefinementTest<M: Model, T: MappingMacro> {
     rules: HistoryRules,
     cases: u64,
     is_never_full: bool,
+    max_accesses: usize,
     faults: Faults,
     auxiliary_nodes: Vec<AuxiliaryNode>,
     macro_of: PhantomData<fn() -> T>,
@@ -86,7 +88,8 @@ pub struct RefinementSummary {
 }
 
 /// The error of a failed refinement test. Its message shows a minimized sequence of reads and writes that the resource
-/// performed but the mapping macro forbids. If the test could not run at all, the message says why.
+/// performed but the mapping macro forbids. If the test could not run at all, or most of its cases were
+/// inconclusive, the message says why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct RefinementViolation(String);
@@ -104,6 +107,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             rules,
             cases: DEFAULT_CASE_COUNT,
             is_never_full: false,
+            max_accesses: case::MAX_ACCESSES,
             faults,
             auxiliary_nodes: Vec::new(),
             macro_of: PhantomData,
@@ -148,6 +152,16 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         self
     }
 
+    /// Limits each critical section to one read or write.
+    ///
+    /// Use this for a resource that acts on a write only after the commit, so that the same section cannot read the
+    /// result.
+    #[must_use]
+    pub fn one_access_per_step(mut self) -> Self {
+        self.max_accesses = 1;
+        self
+    }
+
     /// Stops requiring the resource to make progress. By default, the test fails if a read or write blocks forever
     /// although the mapping macro would let it proceed.
     ///
@@ -178,7 +192,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     /// case.
     ///
     /// # Panics
-    /// If the resource behaves in a way that the mapping macro forbids.
+    /// If the resource behaves in a way that the mapping macro forbids, or most cases are inconclusive.
     pub fn check<R>(&self, make: impl Fn() -> R) -> RefinementSummary
     where
         R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
@@ -195,7 +209,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     /// crash.
     ///
     /// # Panics
-    /// If the resource behaves in a way that the mapping macro forbids, or cannot be opened.
+    /// If the resource behaves in a way that the mapping macro forbids or cannot be opened, or most cases are
+    /// inconclusive.
     pub fn check_nodes<K, R, E, F>(&self, open: impl Fn(K) -> F + Clone + Send + 'static) -> RefinementSummary
     where
         K: Data,
@@ -209,7 +224,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     /// Tests a resource like [`check_nodes`](Self::check_nodes), but returns a violation instead of panicking.
     ///
     /// # Errors
-    /// Fails if the resource behaves in a way that the mapping macro forbids, or cannot be opened.
+    /// Fails if the resource behaves in a way that the mapping macro forbids or cannot be opened, or if most cases are
+    /// inconclusive.
     pub fn try_nodes<K, R, E, F>(
         &self,
         open: impl Fn(K) -> F + Clone + Send + 'static,
@@ -261,7 +277,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         }
         let mut summary = RefinementSummary::default();
         for seed in 1..=self.cases {
-            let case = Case::random(seed, &mut environment, self.is_never_full);
+            let case = Case::random(seed, &mut environment, self.is_never_full, self.max_accesses);
             match self.run_case(&case, &mut environment, &make()) {
                 CaseResult::Allowed { sections, faults } => {
                     summary.explained += 1;
@@ -277,6 +293,14 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                     )));
                 }
             }
+        }
+        if summary.open > summary.explained {
+            return Err(RefinementViolation(format!(
+                "the test of the mapping macro `{name}` is inconclusive in {} of {} cases, because the search for an \
+                 execution reached its state limit: use smaller constants, and bound the processes that change the \
+                 macro's variables",
+                summary.open, self.cases
+            )));
         }
         Ok(summary)
     }

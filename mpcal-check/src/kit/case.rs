@@ -12,7 +12,7 @@ use mpcal_sim::simulation::Faults;
 /// The maximum number of critical sections per process in a test case.
 const MAX_SECTIONS: usize = 6;
 /// The maximum number of reads and writes in one critical section.
-const MAX_ACCESSES: usize = 3;
+pub(super) const MAX_ACCESSES: usize = 3;
 
 /// Returns the fault rates for a test case. A case lasts only seconds, so the rates of process and network faults are
 /// three times the simulator's defaults.
@@ -67,8 +67,14 @@ impl<T: MappingMacro> Case<T> {
     /// Generates a random test case.
     ///
     /// If `is_never_full` is `true`, writes are dropped so that the resource cannot fill up. The case keeps only the
-    /// writes that the mapping macro would accept even if no process ever read.
-    pub(super) fn random(seed: u64, environment: &mut Environment<T>, is_never_full: bool) -> Self {
+    /// writes that the mapping macro would accept even if no process ever read. Each critical section has at most
+    /// `max_accesses` reads and writes.
+    pub(super) fn random(
+        seed: u64,
+        environment: &mut Environment<T>,
+        is_never_full: bool,
+        max_accesses: usize,
+    ) -> Self {
         let mut rng = Rng::with_seed(seed);
         let mut sections = Vec::new();
         for _ in 0..rng.usize(1..=MAX_SECTIONS * environment.users.len()) {
@@ -76,7 +82,7 @@ impl<T: MappingMacro> Case<T> {
             let uses = &environment.users[n].uses;
             let mut random_accesses =
                 |max| (0..rng.usize(..=max)).map(|_| uses[rng.usize(..uses.len())].clone()).collect();
-            let (accesses, aborted): (Vec<_>, _) = (random_accesses(MAX_ACCESSES), random_accesses(1));
+            let (accesses, aborted): (Vec<_>, _) = (random_accesses(max_accesses), random_accesses(1));
             if accesses.is_empty() || sections.iter().filter(|(other, _)| *other == n).count() == MAX_SECTIONS {
                 continue;
             }
