@@ -4,11 +4,13 @@
 //! section is well formed, so normalization cannot fail.
 
 mod assigned_before_call;
+mod call_in_one_step;
 mod eager_read;
 mod impossible_label;
 mod initial_order;
 mod label_required;
 mod labels;
+mod link_across_crash;
 mod multiple_writes;
 mod no_self;
 mod old_value;
@@ -47,6 +49,8 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
     no_self::check(model, out);
     seam::check(model, out);
     standard_mapping::check(model, out);
+    call_in_one_step::check(model, out);
+    link_across_crash::check(model, out);
     if rules.no_multiple_writes {
         multiple_writes::check(model, out);
     }

@@ -246,6 +246,10 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
     type Write = A;
 
     fn read(&mut self, section: &mut Section, index: &I) -> StepResult<O> {
+        if section.staged(&self.cell).is_some_and(|staged| staged.calls.iter().any(|(at, ..)| at == index)) {
+            let message = "cannot read the result of a call in the step that starts it: put a label before the read";
+            return Err(Error::Resource(message.to_owned()).into());
+        }
         let result = match self.cell.calls.get(section).get(index).map(|(_, result)| result.clone()) {
             Some(result) if result == RUNNING => return Err(Abort::Retry),
             Some(result) => {

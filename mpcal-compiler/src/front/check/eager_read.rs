@@ -45,7 +45,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 ///
 /// An archetype's parameter gets its macros from the process declarations. A procedure's parameter inherits the macros
 /// of every parameter that is passed to it, through any chain of calls.
-fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacroId>> {
+pub(super) fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacroId>> {
     let mut found: BTreeMap<VariableId, BTreeSet<MappingMacroId>> = BTreeMap::new();
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
@@ -117,7 +117,7 @@ fn has_elements(set: &Expr) -> bool {
 }
 
 /// Returns the expressions of a statement, excluding those of nested statements.
-fn expressions(s: &Stmt) -> Vec<&Expr> {
+pub(super) fn expressions(s: &Stmt) -> Vec<&Expr> {
     match &s.kind {
         StmtKind::If(e, ..) | StmtKind::While(e, _) | StmtKind::With(_, _, e, _) | StmtKind::Await(e) => vec![e],
         StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => vec![e],
