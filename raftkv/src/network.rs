@@ -1,6 +1,6 @@
 //! The servers' addresses as the configuration gives them: names that are resolved whenever they are needed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::time::Duration;
 
@@ -67,13 +67,17 @@ impl Cluster {
 /// The servers' client addresses, with a cache of the socket addresses that the handshake tells clients.
 pub(crate) struct ClientAddresses {
     pub names: BTreeMap<i64, Address>,
+    /// The servers that listen on an IPv4 address, and so cannot be reached at their names' IPv6 addresses.
+    ipv4_servers: BTreeSet<i64>,
     cache: Mutex<(Option<Instant>, BTreeMap<i64, SocketAddr>)>,
 }
 
 impl ClientAddresses {
     pub(crate) fn new(network: &Network) -> Self {
         let names: BTreeMap<_, _> = network.iter().map(|(id, ports)| (*id, ports.clients.advertised.clone())).collect();
-        Self { cache: Mutex::new((None, unresolved(&names))), names }
+        let is_ipv4 = |ports: &ServerPorts| ports.clients.listen.socket_addr().is_some_and(|socket| socket.is_ipv4());
+        let ipv4_servers = network.iter().filter(|(_, ports)| is_ipv4(ports)).map(|(id, _)| *id).collect();
+        Self { cache: Mutex::new((None, unresolved(&names))), names, ipv4_servers }
     }
 
     /// Returns the current socket address of each server. A name that does not resolve keeps its last address.
@@ -83,8 +87,10 @@ impl ClientAddresses {
         if resolved_at.is_none_or(|at| host::now() - at >= CACHE_TIME) {
             let queries: Vec<_> =
                 self.names.values().map(|name| host::timeout(RESOLVE_LIMIT, name.resolve())).collect();
-            for (socket, found) in sockets.values_mut().zip(join_all(queries).await) {
-                *socket = found.ok().and_then(Result::ok).and_then(|found| found.first().copied()).unwrap_or(*socket);
+            for ((id, socket), found) in sockets.iter_mut().zip(join_all(queries).await) {
+                let found = found.ok().and_then(Result::ok).unwrap_or_default();
+                let reachable = found.iter().find(|address| address.is_ipv4() || !self.ipv4_servers.contains(id));
+                *socket = reachable.or(found.first()).copied().unwrap_or(*socket);
             }
             *resolved_at = Some(host::now());
         }
