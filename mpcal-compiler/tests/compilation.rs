@@ -366,3 +366,21 @@ fn a_link_and_its_broadcast_have_the_types_of_the_identifiers_and_messages() {
     assert!(rust.contains("pub net: rt::Function<rt::Str, rt::Function<rt::Str, rt::Seq<bool>>>"), "{rust}");
     assert!(rust.contains("rt::Bound<(), rt::Function<rt::Str, bool>> + Broadcast"), "{rust}");
 }
+
+#[test]
+fn a_link_may_not_promise_more_than_its_mailboxes() {
+    let is_rejected = |annotation: &str, broadcast: &str, link: &str| {
+        let model = compilation(&format!(
+            "import Broadcast, LossyBroadcast, LossyLink, ReliableLink, DurableLink;
+             archetype A(ref all, ref net[_]) {{ a: skip; }}
+             variables f = 1, {annotation} net = [n \\in {{1}} |-> <<>>];
+             process (p = 1) == instance A(ref net, ref net[_]) mapping @1 via {broadcast} mapping @2[_] via {link};"
+        ));
+        let _ = model.pluscal();
+        codes(&model).contains(&"standard-mapping")
+    };
+    assert!(is_rejected("", "Broadcast", "LossyLink(ref f)"));
+    assert!(!is_rejected("", "LossyBroadcast(ref f)", "LossyLink(ref f)"));
+    assert!(is_rejected("(* @durable *)", "Broadcast", "ReliableLink"));
+    assert!(!is_rejected("(* @durable *)", "Broadcast", "DurableLink"));
+}

@@ -1,11 +1,13 @@
 //! The check `standard-mapping`: a standard macro gets a variable with the indices and the initial value that it needs.
 //!
+//! All macros over one link must agree on whether it loses messages, because they share its mailboxes in production.
+//!
 //! An initial value is judged by its syntax. One that is not a literal or a constructor is accepted.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::front::standard::{requirements, Contents, Requirements};
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro, Model, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro, Model, Standard, VariableId, VariableKind};
 
 /// The maximum number of operator definitions that the check follows from an initial value.
 const MAX_DEFINITIONS: usize = 16;
@@ -18,6 +20,48 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
                 check_use(model, &model.mapping_macros[mapping.index()], *parameter, argument, out);
             }
         }
+    }
+    check_links(model, out);
+}
+
+/// Reports each link whose mailboxes would guarantee less than the model says.
+fn check_links(model: &Model, out: &mut Diagnostics) {
+    let mut links: Vec<(VariableId, &MappingMacro, bool)> = Vec::new();
+    for (argument, mapping) in model.processes.iter().flat_map(|p| p.arguments.iter().zip(&p.mappings)) {
+        let (Argument::Ref(global, ..), Some(mapping)) = (argument, mapping) else { continue };
+        let (m, variable) = (&model.mapping_macros[mapping.index()], model.variable(*global));
+        let Some(is_lossy) = m.standard.and_then(loses_messages) else { continue };
+        if links.iter().any(|(known, other, _)| known == global && other.standard == m.standard) {
+            continue;
+        }
+        if let Some((_, other, _)) = links.iter().find(|(known, _, loses)| known == global && *loses != is_lossy) {
+            let message = format!("`{}` is mapped via both `{}` and `{}`", variable.name, other.name, m.name);
+            out.push(
+                Diagnostic::error("standard-mapping", m.span, message)
+                    .because("only one of these macros loses messages, but they share their mailboxes in production")
+                    .and(other.span, "the other macro is applied here")
+                    .help("pair `LossyBroadcast` with a lossy link, and `Broadcast` with any other link"),
+            );
+        }
+        if variable.is_durable && !matches!(m.standard, Some(Standard::DurableLink | Standard::Broadcast)) {
+            let message = format!("`{}` is `@durable`, but a crash loses the messages of `{}`", variable.name, m.name);
+            out.push(
+                Diagnostic::error("standard-mapping", m.span, message)
+                    .and(variable.span, "the variable is declared here")
+                    .help("map it via `DurableLink`, or remove the annotation"),
+            );
+        }
+        links.push((*global, m, is_lossy));
+    }
+}
+
+/// Returns whether a link or a broadcast may lose messages, or `None` for any other macro.
+fn loses_messages(standard: Standard) -> Option<bool> {
+    match standard {
+        Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink | Standard::Broadcast => Some(false),
+        Standard::LossyLink | Standard::ReorderingLink | Standard::LossyBroadcast => Some(true),
+        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
+        Standard::FailureDetector | Standard::Crash | Standard::Requests | Standard::Replies | Standard::Call => None,
     }
 }
 
