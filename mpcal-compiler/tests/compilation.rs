@@ -384,3 +384,16 @@ fn a_link_may_not_promise_more_than_its_mailboxes() {
     assert!(is_rejected("(* @durable *)", "Broadcast", "ReliableLink"));
     assert!(!is_rejected("(* @durable *)", "Broadcast", "DurableLink"));
 }
+
+#[test]
+fn restart_resets_an_entry_whose_index_is_another_name_for_self() {
+    for access in ["seen[me] := 2", "with (id = self) { seen[id] := 2 }"] {
+        let model = compilation(&format!(
+            "import restart;
+             archetype A(ref seen[_]) variables me = self; {{ a: {access}; b: restart(); }}
+             variables seen = [n \\in {{1}} |-> 7];
+             process (p \\in {{1}}) == instance A(ref seen[_]);"
+        ));
+        assert!(model.pluscal().is_some_and(|text| text.contains("seen[self] := 7")), "{access}");
+    }
+}

@@ -1,12 +1,12 @@
 //! An analysis of the ways in which an archetype accesses one of its parameters.
 
 use super::stmt;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Model, Stmt, StmtKind, Target, VariableId};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target, VariableId, VariableKind};
 
 /// The way in which a body and its callees use a parameter.
 #[derive(Default)]
 pub(super) struct Usage {
-    /// `true` if the parameter is accessed with `self` as its first index.
+    /// `true` if the parameter is accessed with `self`, or another name for it, as its first index.
     pub(super) has_own_entry: bool,
     pub(super) is_read: bool,
     pub(super) is_assigned: bool,
@@ -21,9 +21,22 @@ impl Usage {
     }
 
     fn add(&mut self, model: &Model, body: &[Stmt], parameter: VariableId, visited: &mut Vec<VariableId>) {
-        let is_own = |id: VariableId, indices: &[Expr]| {
-            id == parameter && matches!(indices.first(), Some(Expr { kind: ExprKind::SelfId, .. }))
+        let mut aliases = Vec::new();
+        stmt::each_inside(body, &mut |s| {
+            if let StmtKind::With(bound, false, Expr { kind: ExprKind::SelfId, .. }, _) = &s.kind {
+                aliases.push(*bound);
+            }
+        });
+        let is_self = |index: &Expr| match index.kind {
+            ExprKind::Bound(bound) => aliases.contains(&bound),
+            ExprKind::Variable(id) => {
+                let variable = model.variable(id);
+                variable.kind == VariableKind::Local
+                    && matches!(variable.initial, Initial::Value(Expr { kind: ExprKind::SelfId, .. }))
+            }
+            _ => matches!(index.kind, ExprKind::SelfId),
         };
+        let is_own = |id: VariableId, indices: &[Expr]| id == parameter && indices.first().is_some_and(is_self);
         let is_own_read = |e: &Expr| matches!(&e.kind, ExprKind::Read(id, indices) if is_own(*id, indices));
         stmt::each_expr_inside(body, &mut |e| self.has_own_entry |= e.any(&mut |e| is_own_read(e)));
         let is_read = |e: &Expr| matches!(e.kind, ExprKind::Read(id, _) if id == parameter);
