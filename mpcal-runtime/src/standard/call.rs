@@ -114,7 +114,7 @@ impl<A: Data> Service<A> {
         Caller { cell: Arc::new(cell), last_number: 0, awaited: None, outcome: PhantomData }
     }
 
-    /// Returns the resource for a process whose label survives a crash, and which may therefore wait for a call that
+    /// Returns the resource for a process whose state survives a crash, and which may therefore wait for a call that
     /// the crash has ended. The resource records its calls in `wal` under `name`, and reports such a call as failed.
     ///
     /// # Errors

@@ -397,8 +397,12 @@ impl Emitter<'_> {
                 quote!(replies_to::<#request>(#name, #binding))
             }
             (Standard::Call, _) => {
-                let (is_durable, in_memory) =
-                    (self.model.archetypes[process.archetype.index()].is_durable, in_memory());
+                // Any durable state may tell the process after a crash that it still has a result to read.
+                let archetype = &self.model.archetypes[process.archetype.index()];
+                let plain = instance.slots.iter().filter(|other| other.mapping.is_none());
+                let mut variables = archetype.locals.iter().copied().chain(plain.filter_map(|other| other.global));
+                let is_durable = archetype.is_durable || variables.any(|id| self.model.variable(id).is_durable);
+                let in_memory = in_memory();
                 quote!(call(#is_durable, #in_memory))
             }
         }

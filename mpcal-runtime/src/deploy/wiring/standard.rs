@@ -321,7 +321,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         })
     }
 
-    /// Binds a `Call`. `is_durable` is `true` if the process's label survives a crash. `in_memory` runs the macro.
+    /// Binds a `Call`. `is_durable` is `true` if the process has durable state. `in_memory` runs the macro.
     pub fn call(
         self,
         is_durable: bool,
