@@ -397,3 +397,14 @@ fn restart_resets_an_entry_whose_index_is_another_name_for_self() {
         assert!(model.pluscal().is_some_and(|text| text.contains("seen[self] := 7")), "{access}");
     }
 }
+
+#[test]
+fn a_comment_that_only_starts_like_an_annotation_is_prose() {
+    let block = "variables x = 0;
+                 \\* @rust: see the main program
+                 process (p = 1) {
+                   \\* @durable: x is written to disk here
+                   a: x := x + 1;
+                 }";
+    assert!(!rust_of("Naturals", block).contains("fn deployment"));
+}

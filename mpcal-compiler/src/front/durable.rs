@@ -16,24 +16,39 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
         return;
     }
     let tokens = crate::syntax::tokens_of(source);
+    let (mut errors, mut is_intended) = (Vec::new(), !block.imports.is_empty());
     for marker in markers {
         let next = tokens.partition_point(|token| token.span.end <= marker.start);
         if tokens.get(next).is_some_and(|string| string.span.start <= marker.start) {
             continue;
         }
+        is_intended |= !starts_prose(source, marker);
         let error = Diagnostic::error("durable-annotation", marker, "`@durable` belongs to no declaration")
             .help("write it directly above a global variable, an archetype, or a local variable of an archetype");
         if is_trailing(source, marker, &tokens[..next], tokens.get(next)) {
-            out.push(error.because("an annotation describes the declaration after it, not the one before it"));
+            errors.push(error.because("an annotation describes the declaration after it, not the one before it"));
             continue;
         }
         let is_keyword = |token: &&Token| matches!(source.slice(token.span), "variable" | "variables" | "archetype");
         let name = tokens[next..].iter().take(2).find(|token| !is_keyword(token));
         match name.and_then(|name| flag_of(block, name.span)) {
-            Some(is_durable) => *is_durable = true,
-            None => out.push(error.because("what follows cannot be durable")),
+            Some(is_durable) => {
+                *is_durable = true;
+                is_intended = true;
+            }
+            None => errors.push(error.because("what follows cannot be durable")),
         }
     }
+    // A model that predates the annotation may start an ordinary comment with the same word.
+    for error in errors.into_iter().filter(|_| is_intended) {
+        out.push(error);
+    }
+}
+
+/// Returns `true` if a word follows `marker` in its comment, as in `@durable: written to disk`.
+fn starts_prose(source: &Source, marker: Span) -> bool {
+    let after = &source.text[source.range(marker).end..];
+    after.trim_start_matches([' ', ':', ',', '-']).starts_with(char::is_alphanumeric)
 }
 
 /// Returns the occurrences of `@durable` that start a comment, start a line of one, or follow another annotation.

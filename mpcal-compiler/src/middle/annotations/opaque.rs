@@ -30,7 +30,7 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let file = sources.file(constant.span);
         let before = &file.text[..file.range(constant.span).start];
-        let Some((_, at)) = annotation_above(before, WORD).filter(|(_, at)| starts_comment(&before[..*at])) else {
+        let Some((_, at)) = annotation_above(before, WORD).filter(|(_, at)| is_annotation(&file.text, *at)) else {
             continue;
         };
         let marker = file.span(at..at + WORD.len());
@@ -50,7 +50,7 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
         }
     }
     let file = sources.model();
-    for (at, _) in file.text.match_indices(WORD).filter(|(at, _)| starts_comment(&file.text[..*at])) {
+    for (at, _) in file.text.match_indices(WORD).filter(|(at, _)| is_annotation(&file.text, *at)) {
         let marker = file.span(at..at + WORD.len());
         if !attached.contains(&marker) {
             let stray = error(marker, "this `@rust` annotation belongs to no constant".to_owned());
@@ -63,6 +63,17 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
 
 fn error(span: Span, message: String) -> Diagnostic {
     Diagnostic::error("rust-annotation", span, message)
+}
+
+/// Returns `true` if the marker at offset `at` of `text` starts an annotation. Two words that no `;` follows on their
+/// line are the author's prose, because no type starts that way.
+fn is_annotation(text: &str, at: usize) -> bool {
+    let line = text[at + WORD.len()..].lines().next().unwrap_or_default();
+    let mut words = line.split_whitespace();
+    let is_prose = !line.contains(';')
+        && words.next().is_some_and(|word| word.chars().all(char::is_alphabetic))
+        && words.next().is_some_and(|word| word.starts_with(char::is_alphabetic));
+    starts_comment(&text[..at]) && !is_prose
 }
 
 /// Returns `true` if a marker that follows the text `before` is the first word of a comment or of one of its lines.
