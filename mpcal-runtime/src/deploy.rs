@@ -70,6 +70,9 @@ type Hook<C> = dyn Fn(&NodeHandle<C>) -> Result<(), BoxError> + Send + Sync;
 /// A function that returns the tasks of one service on a node.
 type Service<C> = dyn Fn(&NodeHandle<C>) -> Vec<Boxed<Result<(), BoxError>>> + Send + Sync;
 
+/// A service, with the name of the process declaration that it serves, or `None` if it serves the node.
+type PlacedService<C> = (Option<&'static str>, Arc<Service<C>>);
+
 /// The definition of a model's nodes: the generated wiring of the model `M`, and the program's bindings and services.
 ///
 /// The same definition runs all nodes in one program, one node of a cluster, or nodes in the simulator.
@@ -78,8 +81,7 @@ pub struct Deployment<M: Wiring> {
     constants: Option<Arc<M::Constants>>,
     bindings: Bindings,
     hooks: Vec<Arc<Hook<M::Constants>>>,
-    /// The services, each with the name of the process declaration that it serves, or `None` if it serves the node.
-    services: Vec<(Option<&'static str>, Arc<Service<M::Constants>>)>,
+    services: Vec<PlacedService<M::Constants>>,
 }
 
 impl<M: Wiring> Clone for Deployment<M> {

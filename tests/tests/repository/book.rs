@@ -76,7 +76,8 @@ fn code_samples_come_from_compiled_sources() {
         .expect("the template's model compiles")
         .rust;
     let mut rust = sources("rs");
-    let written = ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"].map(|file| Document::read(template.join(file)).text);
+    let written =
+        ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"].map(|file| Document::read(template.join(file)).text);
     rust.extend(written.iter().chain([&compiled]).map(|text| normalize_whitespace(text)));
     let (models, configurations) = (sources("tla"), sources("cfg"));
     let (units, manifests) = (sources("service"), sources("yaml"));

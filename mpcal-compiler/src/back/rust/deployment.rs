@@ -155,7 +155,8 @@ impl Emitter<'_> {
     fn is_instance(&self, process: &Process) -> bool {
         let archetype = &self.model.archetypes[process.archetype.index()];
         let is_inside = process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
-        !matches!(process.selves, Initial::None) && !(archetype.name == process.name && is_inside)
+        let is_plain = archetype.name == process.name && is_inside;
+        !matches!(process.selves, Initial::None) && !is_plain
     }
 
     fn instance<'m>(

@@ -3,6 +3,8 @@
 //! In: the source files and the configured model. Out: the opaque types, and errors for the annotations that are
 //! malformed or misplaced. The text of a type may contain only paths, tuples and arrays, and must parse as a Rust type.
 
+#![allow(clippy::result_large_err, reason = "a model has few annotations")]
+
 use std::collections::HashSet;
 
 use super::{annotation_above, strip_comment_markers};
