@@ -99,6 +99,14 @@ impl Listener {
         }
     }
 
+    /// Returns the name of the channel, if this is the listener of one.
+    pub(crate) fn channel_name(&self) -> Option<Arc<str>> {
+        match &self.0 {
+            ListenerKind::Channel(listener) => Some(listener.name.clone()),
+            ListenerKind::Tcp(_) | ListenerKind::Other(_) => None,
+        }
+    }
+
     /// Reserves slots for `members` in the demultiplexer, if this is the listener of a channel.
     pub(crate) fn reserve_for(&self, members: &Arc<Members>) {
         if let ListenerKind::Channel(listener) = &self.0 {

@@ -68,6 +68,11 @@ impl Address {
         Self { target: self.target.clone(), channel: Some(name.into()) }
     }
 
+    /// Returns the name of the channel, if there is one.
+    pub(crate) fn channel_name(&self) -> Option<&str> {
+        self.channel.as_deref()
+    }
+
     /// Returns the port.
     #[must_use]
     pub fn port(&self) -> u16 {

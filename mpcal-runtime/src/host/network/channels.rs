@@ -104,7 +104,7 @@ impl Channels {
             backlogs.insert(name.into(), Backlog { sender, receiver: Arc::downgrade(&receiver) });
             receiver
         });
-        Listener(ListenerKind::Channel(ChannelListener { port: self.0.clone(), receiver }))
+        Listener(ListenerKind::Channel(ChannelListener { port: self.0.clone(), name: name.into(), receiver }))
     }
 }
 
@@ -169,6 +169,7 @@ impl ChannelTable {
 /// The listener of one channel.
 pub(super) struct ChannelListener {
     port: Arc<Port>,
+    pub(super) name: Arc<str>,
     receiver: Arc<tokio::sync::Mutex<Receiver<Incoming>>>,
 }
 

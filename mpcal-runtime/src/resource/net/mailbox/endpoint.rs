@@ -103,8 +103,9 @@ impl<M: Message> Endpoint<M> {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
                 let halves = transport::secure(stream, ConnectionRole::Connects, &self.config).await?;
                 let (reader, writer) = traffic.observe(halves);
+                let (role, channel) = (ConnectionRole::Connects, peer.address.channel_name());
                 let mut handshake =
-                    Handshake::begin(reader, writer, ConnectionRole::Connects, &self.config, &self.versions).await?;
+                    Handshake::begin(reader, writer, role, channel, &self.config, &self.versions).await?;
                 handshake.send_info(&self.info(true)).await?;
                 let remote = handshake.authenticate().await?;
                 // A stale name may lead to another node, whose traffic would hide from `moved_from` that it is wrong.
@@ -205,10 +206,10 @@ impl<M: Message> Endpoint<M> {
                 }
             };
             while connections.try_join_next().is_some() {}
-            let (this, stage) = (self.clone(), HandshakeStage::default());
+            let (this, stage, channel) = (self.clone(), HandshakeStage::default(), listener.channel_name());
             let (reached, is_member) = (stage.clone(), self.members.recognizes(from.ip()));
             let task = connections.spawn(host::task(async move {
-                if let Err(error) = this.serve_accepted(stream, from, &reached).await {
+                if let Err(error) = this.serve_accepted(stream, from, channel.as_deref(), &reached).await {
                     tracing::debug!(%from, %error, "inbound mailbox connection failed");
                     this.warn(&error, &from.ip(), is_member);
                 }
@@ -218,13 +219,20 @@ impl<M: Message> Endpoint<M> {
     }
 
     /// Performs the handshake on an accepted connection, and then serves the connection until it breaks.
-    async fn serve_accepted(&self, stream: Stream, from: SocketAddr, stage: &HandshakeStage) -> io::Result<()> {
+    async fn serve_accepted(
+        &self,
+        stream: Stream,
+        from: SocketAddr,
+        channel: Option<&str>,
+        stage: &HandshakeStage,
+    ) -> io::Result<()> {
         let (limit, start, traffic) = (self.config.handshake_timeout, host::now(), Arc::new(Traffic::default()));
         let authenticated = timeout(limit, async {
             let halves = transport::secure(stream, ConnectionRole::Accepts, &self.config).await?;
             let (reader, writer) = traffic.observe(halves);
             let mut handshake =
-                Handshake::begin(reader, writer, ConnectionRole::Accepts, &self.config, &self.versions).await?;
+                Handshake::begin(reader, writer, ConnectionRole::Accepts, channel, &self.config, &self.versions)
+                    .await?;
             stage.mark_hello_received();
             let remote = handshake.authenticate().await?;
             let Some(permit) = ConnectionPermit::acquire(&self.accepted, self.config.max_connections) else {

@@ -2,7 +2,8 @@
 //!
 //! The nodes first exchange nonces and compare the epochs (rotation numbers) of their secrets. Each node then sends its
 //! [`PeerInfo`] with an HMAC, keyed with the cluster's secret. The HMAC covers the node's role (connecting or
-//! accepting), both nonces and the `PeerInfo`.
+//! accepting), both nonces and the `PeerInfo`. It also covers the name of the connection's channel, if there is one, so
+//! that the network cannot redirect the connection to another channel.
 //!
 //! The keys that authenticate all later frames are derived from the secret, both nonces and both `PeerInfo`s.
 //!
@@ -43,6 +44,8 @@ pub(super) struct Handshake<'c> {
     role: ConnectionRole,
     config: &'c MailboxConfig,
     versions: &'c Versions,
+    /// The encoded name of the connection's channel. It is empty if there is no channel.
+    channel: Vec<u8>,
     /// The wire version of this connection.
     version: u16,
     /// The local nonce, followed by the peer's nonce.
@@ -55,11 +58,12 @@ pub(super) struct Handshake<'c> {
 
 impl<'c> Handshake<'c> {
     /// Starts a handshake. The nodes exchange nonces, and check that their cluster secrets have the same epoch
-    /// (rotation number).
+    /// (rotation number). `channel` is the name of the channel that this node has selected or listens on.
     pub(super) async fn begin(
         reader: Reader,
         writer: Writer,
         role: ConnectionRole,
+        channel: Option<&str>,
         config: &'c MailboxConfig,
         versions: &'c Versions,
     ) -> io::Result<Self> {
@@ -67,8 +71,19 @@ impl<'c> Handshake<'c> {
         let mut nonce: Nonce = crate::host::random_bytes()?;
         nonce[..wire::NONCE_MARKER.len()].copy_from_slice(&wire::NONCE_MARKER);
         let (version, nonces) = (wire::VERSION, [nonce; 2]);
-        let mut this =
-            Self { reader, writer, role, config, versions, version, nonces, sent_info: None, received_info: None };
+        let channel = channel.map(encode_channel).unwrap_or_default();
+        let mut this = Self {
+            reader,
+            writer,
+            role,
+            config,
+            versions,
+            channel,
+            version,
+            nonces,
+            sent_info: None,
+            received_info: None,
+        };
         if role == ConnectionRole::Connects {
             let epoch = this.secret().epoch();
             this.send(&Frame::Hello { magic: wire::MAGIC, nonce, epoch }).await?;
@@ -253,11 +268,11 @@ impl<'c> Handshake<'c> {
     /// Returns the bytes that a handshake's message authentication code (MAC) covers.
     ///
     /// `role` is the role of the node that computes the MAC, and `info` is that node's encoded `PeerInfo`. The result
-    /// lists the role, the connecting node's nonce, the accepting node's nonce and `info`.
-    fn mac_input<'p>(&'p self, role: ConnectionRole, info: &'p [u8]) -> [&'p [u8]; 4] {
+    /// lists the channel, the role, the connecting node's nonce, the accepting node's nonce and `info`.
+    fn mac_input<'p>(&'p self, role: ConnectionRole, info: &'p [u8]) -> [&'p [u8]; 5] {
         let [first, second] = self.by_role([&self.nonces[0], &self.nonces[1]]);
         let role: &[u8] = if role == ConnectionRole::Connects { b"connects" } else { b"accepts " };
-        [role, first, second, info]
+        [self.channel.as_slice(), role, first, second, info]
     }
 
     fn secret(&self) -> Secret {
@@ -281,6 +296,12 @@ impl<'c> Handshake<'c> {
             false => io::ErrorKind::UnexpectedEof.into(),
         })
     }
+}
+
+/// Encodes a channel's name for a MAC. The tag differs from both roles, with which a MAC without a channel starts.
+fn encode_channel(name: &str) -> Vec<u8> {
+    let length = (name.len() as u64).to_be_bytes();
+    [b"channel ".as_slice(), length.as_slice(), name.as_bytes()].concat()
 }
 
 async fn write(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
@@ -307,7 +328,7 @@ mod tests {
             let config = MailboxConfig { secret: Some(secret), ..MailboxConfig::default() };
             let (reader, writer) = Stream::new(end).into_split();
             let versions = Versions::new::<i64, i64>(&config, Default::default());
-            Handshake::begin(reader, writer, role, &config, &versions).await.map(|_| ())
+            Handshake::begin(reader, writer, role, None, &config, &versions).await.map(|_| ())
         };
         let (near, far) = (side(near, ConnectionRole::Connects, connects), side(far, ConnectionRole::Accepts, accepts));
         let (near, far) = tokio::join!(near, far);

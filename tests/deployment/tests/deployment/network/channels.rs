@@ -2,7 +2,8 @@
 
 use futures_util::FutureExt;
 use mpcal_runtime::host::{Channels, Stream};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use mpcal_runtime::resource::Secret;
+use tokio::io::{copy_bidirectional, AsyncReadExt, AsyncWriteExt};
 
 use super::*;
 
@@ -51,6 +52,25 @@ fn a_connection_that_names_no_open_channel_is_closed() {
         assert!(at.connect().await.is_err());
         Ok(())
     });
+}
+
+#[test]
+fn a_connection_that_is_redirected_to_another_channel_delivers_nothing() {
+    for (name, expected) in [("a", Some(7)), ("b", None)] {
+        run(&mut calm(1), |_| async move {
+            let config = MailboxConfig { secret: Some(Secret::new("sesame")), ..MailboxConfig::default() };
+            let listener = Channels::new(listen(PORT).await).listener(name);
+            let mut to = Network::builder(&config).listener(listener).local([1]).open()?;
+            let relay = Channels::new(listen("10.0.0.1:7001").await).listener("a");
+            let mut from = sender(&book(&[(1, "10.0.0.1:7001/a")]), &config);
+            send(&mut from, 1, 7).await?;
+            let (mut near, _) = relay.accept().await?;
+            let mut far = address(PORT).channel(name).connect().await?;
+            let _ = host::timeout(SECOND, copy_bidirectional(&mut near, &mut far)).await;
+            assert_eq!(receive(&mut to, 1, SECOND).await, expected, "{name}");
+            Ok(())
+        });
+    }
 }
 
 /// Opens 100 silent connections, and returns how many stay open.
