@@ -226,6 +226,7 @@ impl<K: Data> NodeConfig<K> {
             addresses.extend(local.iter().map(|index| (index.clone(), socket)));
         }
         for Mailbox { index, address } in &document.mailbox {
+            let address = if local.contains(index.get_ref()) { address } else { names::canonical(address, &sockets) };
             names::remember(index.get_ref(), addresses[index.get_ref()], address);
         }
         let mailboxes = document.mailboxes.apply(&source)?;
@@ -234,6 +235,8 @@ impl<K: Data> NodeConfig<K> {
     }
 
     /// Returns a new address book with the mailboxes' addresses as the file gives them, including their host names.
+    ///
+    /// Remote mailboxes whose addresses resolved to the same socket address all get the same one of those addresses.
     #[must_use]
     pub fn peers(&self) -> Peers<K> {
         self.addresses.iter().map(|(index, socket)| (index.clone(), names::recall(index, *socket))).collect()

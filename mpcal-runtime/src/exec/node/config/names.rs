@@ -57,6 +57,15 @@ pub(super) fn resolve_now(addresses: BTreeSet<&Address>) -> BTreeMap<Address, So
     sockets
 }
 
+/// Returns one spelling for all addresses in `sockets` that lead to the same place as `address`, preferably a name.
+///
+/// Mailboxes open a connection for each spelling, and two connections to one node would supersede each other.
+pub(super) fn canonical<'a>(address: &'a Address, sockets: &'a BTreeMap<Address, SocketAddr>) -> &'a Address {
+    let place = (sockets.get(address), address.channel_name());
+    // Names sort after IP addresses.
+    sockets.keys().rfind(|other| (sockets.get(*other), other.channel_name()) == place).unwrap_or(address)
+}
+
 fn placeholder(address: &Address) -> SocketAddr {
     let mut hasher = DefaultHasher::new();
     address.hash(&mut hasher);

@@ -277,3 +277,19 @@ fn a_node_configuration_keeps_names_and_listens_where_it_is_told() {
         Ok(())
     });
 }
+
+#[test]
+fn two_spellings_of_an_address_in_a_node_configuration_are_one_peer() {
+    run(calm(1).bind_name("two", [OLD]), |_| async move {
+        let text = "[[mailbox]]\nindex = 1\naddress = '10.0.0.2:7000'\n[[mailbox]]\nindex = 2\naddress = 'two:7000'";
+        let parse = |head: &str| NodeConfig::<i64>::parse(&format!("{head}\n{text}"), "node.toml");
+        assert_eq!(parse("")?.peers().to_map(), book(&[(1, "two:7000"), (2, "two:7000")]).to_map());
+        let mut from: Network = parse("")?.open(Identity::default()).await?;
+        let mut to: Network = parse("local = [1, 2]")?.open(Identity::default()).await?;
+        for index in [1, 2, 1] {
+            send(&mut from, index, 7).await?;
+            assert_eq!(receive(&mut to, index, SECOND).await, Some(7));
+        }
+        Ok(())
+    });
+}
