@@ -386,6 +386,24 @@ fn a_link_may_not_promise_more_than_its_mailboxes() {
 }
 
 #[test]
+fn a_link_is_durable_for_all_processes_or_for_none() {
+    let is_rejected = |first: &str, second: &str| {
+        let model = compilation(&format!(
+            "import ReliableLink, DurableLink;
+             archetype A(ref net[_]) {{ a: skip; }}
+             variables net = [n \\in {{1, 2}} |-> <<>>];
+             process (p = 1) == instance A(ref net[_]) mapping net[_] via {first};
+             process (q = 2) == instance A(ref net[_]) mapping net[_] via {second};"
+        ));
+        let _ = model.pluscal();
+        codes(&model).contains(&"standard-mapping")
+    };
+    assert!(is_rejected("ReliableLink", "DurableLink"));
+    assert!(is_rejected("DurableLink", "ReliableLink"));
+    assert!(!is_rejected("DurableLink", "DurableLink"));
+}
+
+#[test]
 fn restart_resets_an_entry_whose_index_is_another_name_for_self() {
     for access in ["seen[me] := 2", "with (id = self) { seen[id] := 2 }"] {
         let model = compilation(&format!(

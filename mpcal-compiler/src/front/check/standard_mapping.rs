@@ -1,6 +1,7 @@
 //! The check `standard-mapping`: a standard macro gets a variable with the indices and the initial value that it needs.
 //!
-//! All macros over one link must agree on whether it loses messages, because they share its mailboxes in production.
+//! All macros over one link must agree on whether it loses messages and on whether it is durable, because they share
+//! its mailboxes in production.
 //!
 //! An initial value is judged by its syntax. One that is not a literal or a constructor is accepted.
 
@@ -41,6 +42,22 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
                     .because("only one of these macros loses messages, but they share their mailboxes in production")
                     .and(other.span, "the other macro is applied here")
                     .help("pair `LossyBroadcast` with a lossy link, and `Broadcast` with any other link"),
+            );
+        }
+        let differs = |other: &MappingMacro| {
+            matches!(
+                (m.standard, other.standard),
+                (Some(Standard::DurableLink), Some(Standard::ReliableLink | Standard::BoundedLink))
+                    | (Some(Standard::ReliableLink | Standard::BoundedLink), Some(Standard::DurableLink))
+            )
+        };
+        if let Some((_, other, _)) = links.iter().find(|(known, other, _)| known == global && differs(other)) {
+            let message = format!("`{}` is mapped via both `{}` and `{}`", variable.name, other.name, m.name);
+            out.push(
+                Diagnostic::error("standard-mapping", m.span, message)
+                    .because("only one of these macros is durable, but they share their mailboxes in production")
+                    .and(other.span, "the other macro is applied here")
+                    .help("use `DurableLink` in every instance, or give each link its own variable"),
             );
         }
         if variable.is_durable && !matches!(m.standard, Some(Standard::DurableLink | Standard::Broadcast)) {
