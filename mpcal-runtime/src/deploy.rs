@@ -257,11 +257,23 @@ impl<M: Wiring> Deployment<M> {
         }
     }
 
+    /// Evaluates the initial values of all variables, including those that only the checker uses.
+    fn variables(constants: &M::Constants) -> Result<M> {
+        M::new(constants).map_err(|cause| match M::PLACEHOLDERS {
+            [] => Error::from(cause),
+            names => Error::new(format!(
+                "cannot evaluate the initial values: {cause}; they may depend on a checker-only constant that has no \
+                 value: assign {} in the model's `.cfg` file",
+                error::list(names)
+            )),
+        })
+    }
+
     /// Checks the model's assumptions, and finds out what each process needs.
     fn survey(&self, constants: &Arc<M::Constants>) -> Result<(Plan, Identity)> {
         let identity = M::identify(constants).map_err(|error| Error::from(error).about("invalid constants"))?;
         let mut plan = Plan::default();
-        M::new(constants)?.wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
+        Self::variables(constants)?.wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
         if plan.processes.is_empty() {
             return Err(Error::new(format!("`{}` has no instance of an archetype to run", M::NAME)));
         }
@@ -355,7 +367,7 @@ impl<M: Wiring> Deployment<M> {
         let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
         let mut spawns = Vec::new();
         let start = Start { core: &core, spawns: &mut spawns, console: console.zip(served.as_deref()) };
-        M::new(&cluster.constants)?
+        Self::variables(&cluster.constants)?
             .wire(&cluster.constants, &mut NodeWiring::new(Mode::Start(start), &self.bindings))?;
         // No archetype takes a step before every resource of the node is open.
         spawns.into_iter().for_each(|spawn| spawn(&mut tasks.node));

@@ -43,6 +43,9 @@ pub trait Wiring: Model<Constants: Any + Clone> {
     /// The name of the model.
     const NAME: &'static str;
 
+    /// The checker-only constants that have an arbitrary value, because the model's configuration gives them none.
+    const PLACEHOLDERS: &'static [&'static str] = &[];
+
     /// Returns the constants of the model's configuration, or `None` if it lacks one that production uses.
     fn checked() -> Option<Self::Constants>;
 

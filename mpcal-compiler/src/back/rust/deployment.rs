@@ -275,7 +275,18 @@ impl Emitter<'_> {
             let (name, read) = (&*constant.name, if constant.arity == 0 { quote!(value) } else { quote!(operator) });
             quote!(source.#read(#name, base.map(|base| &base.#field))?)
         });
+        let placeholders: Vec<&str> = self
+            .constant_fields()
+            .into_iter()
+            .filter(|field| field.constant.arity == 0 && field.constant.given.is_none())
+            .filter(|field| fields.iter().all(|used| used.id != field.id))
+            .map(|field| &*field.constant.name)
+            .collect();
+        let placeholders = (!placeholders.is_empty())
+            .then(|| quote!(const PLACEHOLDERS: &'static [&'static str] = &[#(#placeholders),*];));
         quote! {
+            #placeholders
+
             fn checked() -> Option<Constants> {
                 #checked
             }
