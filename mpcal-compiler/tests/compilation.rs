@@ -417,6 +417,23 @@ fn restart_resets_an_entry_whose_index_is_another_name_for_self() {
 }
 
 #[test]
+fn restart_warns_of_a_volatile_global_that_it_keeps() {
+    let warns = |annotation: &str, reset: &str| {
+        let model = compilation(&format!(
+            "import restart;
+             archetype A(ref total) {{ a: total := 1; b: {reset} restart(); }}
+             variables other = 0, {annotation} total = 0;
+             process (p = 1) == instance A(ref total);"
+        ));
+        assert!(model.pluscal().is_some());
+        codes(&model).contains(&"restart")
+    };
+    assert!(warns("", ""));
+    assert!(!warns("(* @durable *)", ""));
+    assert!(!warns("", "total := 0;"));
+}
+
+#[test]
 fn a_comment_that_only_starts_like_an_annotation_is_prose() {
     let block = "variables x = 0;
                  \\* @rust: see the main program

@@ -29,6 +29,7 @@ impl Resolver<'_, '_> {
             let archetype = self.model.archetypes[n].clone();
             let (mut body, first) = (archetype.body.clone(), first_label(&archetype.body));
             let mut cx = Restarter { model: &mut self.model, source: self.source, out: self.out, span: archetype.span };
+            cx.warn_of_kept_globals(n, &archetype.parameters, &mut body);
             each_restart(&mut body, &mut None, &mut |span, current| {
                 cx.span = span;
                 let mut steps = cx.resets(n, &archetype);
@@ -69,6 +70,27 @@ fn each_restart(
     }
 }
 
+/// Returns the span of the first `restart()` in `list` whose step has not written `parameter` before it. `is_written`
+/// tells whether the current step has written it at the start of `list`.
+fn restart_without_write(list: &mut [Stmt], parameter: VariableId, is_written: &mut bool) -> Option<Span> {
+    list.iter_mut().find_map(|s| {
+        *is_written &= s.label.is_none();
+        match &mut s.kind {
+            StmtKind::Goto(label, _) if *label == PLACEHOLDER => (!*is_written).then_some(s.span),
+            StmtKind::Assign(pairs) => {
+                *is_written |=
+                    pairs.iter().any(|(target, _)| matches!(target, Target::Write(id, _) if *id == parameter));
+                None
+            }
+            StmtKind::Block(inner) => restart_without_write(inner, parameter, is_written),
+            kind => {
+                let mut arms = stmt::inner_mut(kind).into_iter();
+                arms.find_map(|arm| restart_without_write(arm, parameter, &mut { *is_written }))
+            }
+        }
+    })
+}
+
 fn first_label(body: &[Stmt]) -> Option<Symbol> {
     match body.first()? {
         Stmt { label: Some(label), .. } => Some(label.name),
@@ -86,6 +108,30 @@ struct Restarter<'r> {
 }
 
 impl Restarter<'_> {
+    /// Warns of each volatile global variable that archetype `n` writes as a whole, and that survives its `restart()`.
+    fn warn_of_kept_globals(&mut self, n: usize, parameters: &[VariableId], body: &mut [Stmt]) {
+        let model = &*self.model;
+        for (at, parameter) in parameters.iter().enumerate() {
+            let Some(restart) = restart_without_write(body, *parameter, &mut false) else { continue };
+            if !Usage::of(model, body, *parameter).is_assigned {
+                continue;
+            }
+            for process in model.processes.iter().filter(|process| process.archetype.index() == n) {
+                let Some(Argument::Ref(global, 0, span)) = process.arguments.get(at) else { continue };
+                let global = model.variable(*global);
+                if global.is_durable || process.mappings[at].is_some() {
+                    continue;
+                }
+                self.out.push(
+                    Diagnostic::warning("restart", *span, format!("`restart()` does not reset `{}`", global.name))
+                        .because("the process writes this variable, and a real crash loses its value")
+                        .and(restart, "the process restarts here")
+                        .help("mark the variable `@durable`, or assign its initial value before `restart()`"),
+                );
+            }
+        }
+    }
+
     /// Returns the assignments that reset the volatile state of archetype `n`.
     fn resets(&mut self, n: usize, archetype: &Archetype) -> Vec<Stmt> {
         let parameters = archetype.parameters.iter().enumerate();
