@@ -102,7 +102,8 @@ impl<K: Data> FailureDetector<K> {
     /// later.
     ///
     /// The name of a process that is not up is resolved once per period, and so is the name of `me`, whose lowest IP
-    /// address is advertised. All other processes are suspected while the name of `me` has never resolved.
+    /// address is advertised. All other processes are suspected while the name of `me` has never resolved. If `me` is
+    /// not in `peers`, the detector waits for it to be added, and suspects no listed process until then.
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
@@ -243,7 +244,10 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
             None => host::sleep(config.round_trip).await,
         }
         view.follow(config);
-        view.publish();
+        // A process that is not in the address book takes no part in the protocol, and has no grounds for suspicion.
+        if view.suspected.peers.get(&view.me).is_some() {
+            view.publish();
+        }
     };
     let (Ok(seed), Ok(id)) = (host::random_bytes(), host::unique()) else { return };
     let mut guard = DatagramGuard::new(config.secret.clone(), id);
