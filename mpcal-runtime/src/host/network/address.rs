@@ -147,10 +147,19 @@ impl Address {
     /// The attempts begin at position `first`, modulo the number of addresses. A caller that counts its failures in
     /// `first` gets past an address that accepts connections but belongs to another service.
     pub(crate) async fn connect_from(&self, first: usize) -> io::Result<(Stream, SocketAddr)> {
+        self.connect_resolved(self.resolve().await?, first).await
+    }
+
+    /// Connects like [`connect_from`](Self::connect_from), given the `sockets` that [`resolve`](Self::resolve) returned.
+    pub(crate) async fn connect_resolved(
+        &self,
+        sockets: Vec<SocketAddr>,
+        first: usize,
+    ) -> io::Result<(Stream, SocketAddr)> {
         let header = self.channel.as_deref().map(channels::header).transpose()?;
         let (mut stream, socket) = match &self.target {
             Target::Socket(socket) => (Stream::connect(*socket).await?, *socket),
-            Target::Name(..) => self.race(first).await?,
+            Target::Name(..) => self.race(sockets, first).await?,
         };
         if let Some(header) = header {
             channels::select(&mut stream, &header).await?;
@@ -159,8 +168,7 @@ impl Address {
     }
 
     /// Runs staggered connection attempts to the name's addresses, and returns the first that succeeds.
-    async fn race(&self, first: usize) -> io::Result<(Stream, SocketAddr)> {
-        let mut known = self.resolve().await?;
+    async fn race(&self, mut known: Vec<SocketAddr>, first: usize) -> io::Result<(Stream, SocketAddr)> {
         let mut untried: VecDeque<SocketAddr> = known.iter().copied().collect();
         untried.rotate_left(first % known.len());
         let resolve_later = || {

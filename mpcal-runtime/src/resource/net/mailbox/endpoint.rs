@@ -97,7 +97,11 @@ impl<M: Message> Endpoint<M> {
     /// [`serve`](Self::serve) fails.
     async fn connect_once(&self, link: &Link<M>, first_address: usize, send_guard: SendGuard) -> io::Result<()> {
         let (peer, limit, start) = (&link.peer, self.config.handshake_timeout, host::now());
-        let (stream, to) = timeout(limit, peer.address.connect_from(first_address)).await??;
+        let too_slow =
+            |_| io::Error::new(io::ErrorKind::NotFound, "resolving its name timed out: check the DNS server");
+        let sockets = timeout(limit, peer.address.resolve()).await.map_err(too_slow)??;
+        let connecting = peer.address.connect_resolved(sockets, first_address);
+        let (stream, to) = timeout(limit.saturating_sub(host::now() - start), connecting).await??;
         let traffic = Arc::new(Traffic::default());
         let served = async {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
