@@ -150,7 +150,7 @@ impl Address {
         self.connect_resolved(self.resolve().await?, first).await
     }
 
-    /// Connects like [`connect_from`](Self::connect_from), given the `sockets` that [`resolve`](Self::resolve) returned.
+    /// Connects like [`connect_from`](Self::connect_from), given the result of [`resolve`](Self::resolve).
     pub(crate) async fn connect_resolved(
         &self,
         sockets: Vec<SocketAddr>,
