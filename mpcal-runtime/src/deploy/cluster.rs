@@ -68,7 +68,7 @@ pub struct Settings {
     pub data: PathBuf,
     /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
     pub drain: Duration,
-    /// `true` if a node talks to peers that run another version of the model, during a rolling upgrade. Default: `false`.
+    /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
     pub mailboxes: MailboxConfig,

@@ -115,6 +115,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::value::opaque::{Bytes, Opaque, OpaqueSet, Raw};
     use crate::value::{Atom, Seq, Set, Str};
 
     #[test]
@@ -123,6 +124,18 @@ mod tests {
         let value: (Set<Atom>, Seq<Str>, Function<i64, bool>) = read(&json).unwrap();
         assert_eq!(value.to_value().to_string(), r#"<<{a, b}, <<"b", "a">>, (2 :> TRUE)>>"#);
         assert_eq!(write(&value.to_value()), json!([["a", "b"], ["b", "a"], {"2": true}]));
+    }
+
+    #[test]
+    fn an_opaque_value_has_the_form_of_its_rust_type() {
+        enum Payloads {}
+        impl OpaqueSet<Bytes> for Payloads {
+            const NAME: &'static str = "Payloads";
+            type Codec = Raw;
+        }
+        let payloads: Seq<Opaque<Bytes, Payloads>> = read(&json!(["hi"])).unwrap();
+        assert_eq!(**payloads.at(1).unwrap(), "hi");
+        assert_eq!(write(&readable::with(|| payloads.to_value())), json!(["hi"]));
     }
 
     #[test]

@@ -45,13 +45,13 @@ pub(super) struct Claim {
 
 /// A fault in the description of a cluster.
 pub(super) struct Fault {
-    #[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only a cluster file has lines"))]
+    #[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only a cluster file has lines"))]
     pub(super) site: Site,
     pub(super) message: String,
 }
 
 /// The part of a cluster's description that has a fault.
-#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only a cluster file has lines"))]
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only a cluster file has lines"))]
 pub(super) enum Site {
     Name { node: usize },
     Address { node: usize },

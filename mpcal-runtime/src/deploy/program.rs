@@ -26,9 +26,9 @@ impl<M: Wiring> Deployment<M> {
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
     ///
-    /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut the
-    /// node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies that
-    /// no service handles are JSON lines on standard input and output.
+    /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
+    /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
+    /// that no service handles are JSON lines on standard input and output.
     ///
     /// The exit code is 0 after a graceful shutdown, 1 after a failure, and 2 for a wrong command line.
     ///

@@ -373,7 +373,7 @@ macro_rules! __deployment {
             #[must_use]
             pub fn prepare(
                 self,
-                prepare: impl Fn(&$crate::deploy::NodeHandle<Constants>) -> $crate::deploy::Result<(), $crate::deploy::BoxError>
+                prepare: impl Fn(&$crate::deploy::NodeHandle<Constants>) -> Result<(), $crate::deploy::BoxError>
                     + Send
                     + Sync
                     + 'static,

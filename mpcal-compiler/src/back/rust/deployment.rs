@@ -1,9 +1,9 @@
 //! Code generation for a model's deployment: the wiring of its archetype instances to resources on the nodes of a
 //! cluster.
 //!
-//! In: the instances, their mapping macros and the `@durable` marks. Out: `deployment()`, a handle type for each process
-//! declaration, and an `impl` of the runtime's `Wiring` that describes each parameter of each process. The runtime opens
-//! the resources. Plain processes model the environment, and are left out.
+//! In: the instances, their mapping macros and the `@durable` marks. Out: `deployment()`, a handle type for each
+//! process declaration, and an `impl` of the runtime's `Wiring` that describes each parameter of each process. The
+//! runtime opens the resources. Plain processes model the environment, and are left out.
 //!
 //! The types that this module defines get their names after all others, so a deployment renames nothing.
 
@@ -143,7 +143,11 @@ impl Emitter<'_> {
                     constants.#check().map(|()| constants.#identity())
                 }
 
-                fn wire(&self, constants: &::std::sync::Arc<Constants>, node: &mut rt::wiring::NodeWiring<'_>) -> rt::deploy::Result<()> {
+                fn wire(
+                    &self,
+                    constants: &::std::sync::Arc<Constants>,
+                    node: &mut rt::wiring::NodeWiring<'_>,
+                ) -> rt::deploy::Result<()> {
                     #(#wires)*
                     Ok(())
                 }
@@ -291,7 +295,10 @@ impl Emitter<'_> {
                 #checked
             }
 
-            fn constants(source: &mut impl rt::wiring::ConstantSource, base: Option<&Constants>) -> rt::deploy::Result<Constants> {
+            fn constants(
+                source: &mut impl rt::wiring::ConstantSource,
+                base: Option<&Constants>,
+            ) -> rt::deploy::Result<Constants> {
                 Ok(Constants::#constructor(#(#values),*))
             }
         }
@@ -420,8 +427,8 @@ impl Emitter<'_> {
         }
     }
 
-    /// Returns the index and message types and the delivery of the link over the variable of `slot`. All parameters over
-    /// one variable share the mailboxes, so the first link among them decides.
+    /// Returns the index and message types and the delivery of the link over the variable of `slot`. All parameters
+    /// over one variable share the mailboxes, so the first link among them decides.
     fn link_of(&self, slot: &Slot<'_>, all: &[Instance<'_>]) -> (TokenStream, TokenStream) {
         let slots = all.iter().flat_map(|instance| &instance.slots);
         let mut links = slots.filter(|other| other.usage.variable == slot.usage.variable);

@@ -53,10 +53,11 @@ pub(in crate::deploy) fn service_factory<A: Data, V: Data, T: Task<V>>(
 
 /// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
 #[derive(Default)]
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
 pub(in crate::deploy) struct Console(pub(in crate::deploy) Mutex<Vec<Port>>);
 
 /// One end of a queue on the console.
-#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only `main` has a console"))]
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
 pub(in crate::deploy) enum Port {
     Requests {
         /// The id of the process that reads the requests.
@@ -90,7 +91,7 @@ pub(in crate::deploy) trait RequestPort: Send + Sync {
 }
 
 /// A queue of replies without its type.
-#[cfg_attr(not(feature = "deploy"), expect(dead_code, reason = "only `main` has a console"))]
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
 pub(in crate::deploy) trait ReplyPort: Send + Sync {
     /// Waits for the next reply, whose opaque values are in their readable form.
     fn receive(&self) -> Boxed<Value>;

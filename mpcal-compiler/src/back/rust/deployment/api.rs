@@ -24,7 +24,7 @@ impl Emitter<'_> {
         let serves = instances.iter().map(|instance| serve_method(instance));
         let doc = format!(" The nodes of `{}`, with the bindings and services that the program adds.", self.model.name);
         quote! {
-            /// Returns the definition of the model's nodes. Add the bindings that the model leaves open, and call `main`.
+            /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
             pub fn deployment() -> #name {
                 #name(rt::deploy::Deployment::default())
             }
@@ -76,7 +76,8 @@ impl Emitter<'_> {
             #[must_use]
             pub fn #method<T: #bounds>(
                 self,
-                make: impl Fn(&rt::deploy::BindContext<Constants, #id>) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+                make: impl Fn(&rt::deploy::BindContext<Constants, #id>) -> Result<T, rt::deploy::BoxError>
+                    + Send + Sync + 'static,
             ) -> Self {
                 Self(self.0.#bind(#binding, make))
             }
@@ -96,7 +97,10 @@ impl Emitter<'_> {
         quote! {
             #[doc = #doc]
             #[must_use]
-            pub fn #method<T: rt::deploy::Task<#result>>(self, call: impl Fn(#argument) -> T + Send + Sync + 'static) -> Self {
+            pub fn #method<T: rt::deploy::Task<#result>>(
+                self,
+                call: impl Fn(#argument) -> T + Send + Sync + 'static,
+            ) -> Self {
                 Self(self.0.call(#binding, call))
             }
         }
