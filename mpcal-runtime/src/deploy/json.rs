@@ -122,7 +122,9 @@ mod tests {
     fn the_type_decides_what_an_array_or_a_string_is() {
         let json = json!([["b", "a"], ["b", "a"], {"2": true}]);
         let value: (Set<Atom>, Seq<Str>, Function<i64, bool>) = read(&json).unwrap();
-        assert_eq!(value.to_value().to_string(), r#"<<{a, b}, <<"b", "a">>, (2 :> TRUE)>>"#);
+        assert_eq!(value.0, Set::from([Atom::new("a"), Atom::new("b")]));
+        assert_eq!(value.1.at(1), Ok(&Str::from("b")));
+        assert_eq!(value.2.get(&2), Some(&true));
         assert_eq!(write(&value.to_value()), json!([["a", "b"], ["b", "a"], {"2": true}]));
     }
 

@@ -233,6 +233,12 @@ impl Usage {
         }
     }
 
+    /// Returns the resource that runs `mapping` itself, and logs that the environment is not a real one.
+    fn in_memory<T: MappingMacro>(&self, mapping: &str, resource: T) -> Erased<T::Index, T::Read, T::Write> {
+        tracing::info!("`{}` has no binding, so it runs the mapping macro `{mapping}` in memory", self.own_name());
+        Erased::new(resource)
+    }
+
     /// Records a use of the variable's in-memory mapping macro, or that the program must call `method` instead.
     fn require(&self, plan: &mut Plan, bindings: &Bindings, mapping: &str, method: &str) {
         let Target { parameter, binding, variable, .. } = &self.target;
@@ -311,7 +317,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 usage.claim(plan);
             }
         };
-        self.bind(survey, |_, _| Ok(Erased::new(in_memory)))
+        self.bind(survey, |usage, _| Ok(usage.in_memory(mapping, in_memory)))
     }
 
     /// Returns the program's resource if it supplies one. Otherwise calls `survey` or `open`, depending on the mode.

@@ -19,7 +19,7 @@ mod model {
 }
 
 fn main() -> std::process::ExitCode {
-    model::deployment().main()
+    model::deployment().in_memory().main()
 }
 ";
 

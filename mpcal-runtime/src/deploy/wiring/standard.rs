@@ -337,7 +337,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             }
         };
         self.bind(survey, |usage, Start { core, .. }| {
-            let Some(factory) = factory else { return Ok(Erased::new(in_memory)) };
+            let Some(factory) = factory else { return Ok(usage.in_memory("Call", in_memory)) };
             let factory =
                 factory.downcast_ref::<ServiceFactory<W>>().expect("a `call_` method has its parameter's type");
             let service = core.shared(&format!("the service {}", usage.target.binding), || {
