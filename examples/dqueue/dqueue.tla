@@ -21,19 +21,7 @@ Empty == "empty"
 
 (*
 --mpcal Queue {
-  \* A reliable FIFO link: no message is lost, and each sender's messages arrive in order.
-  mapping macro Link {
-    read {
-      await $variable # <<>>;
-      with (message = Head($variable)) {
-        $variable := Tail($variable);
-        yield message;
-      };
-    }
-    write {
-      yield Append($variable, $value);
-    }
-  }
+  import ReliableLink;
 
   archetype Supplier(ref network[_])
   variables request, next = 1, told = {};
@@ -73,10 +61,10 @@ Empty == "empty"
     done = [consumer \in Consumers |-> <<>>];
 
   fair process (producer = Producer) == instance Supplier(ref network[_])
-    mapping network[_] via Link;
+    mapping network[_] via ReliableLink;
 
   fair process (consumer \in Consumers) == instance Worker(ref network[_], ref done[_])
-    mapping network[_] via Link;
+    mapping network[_] via ReliableLink;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -90,15 +78,24 @@ Empty == "empty"
   {
     supply:
       while (told # Consumers) {
-        await network[Producer] # <<>>;
-        with (message = Head(network[Producer]); network2 = [network EXCEPT ![Producer] = Tail(network[Producer])]) {
-          request := message;
+        with (sender \in DOMAIN network[Producer];
+            queue = network[Producer][sender];
+            network2 = [network EXCEPT ![Producer] = [other \in
+              {known \in DOMAIN network[Producer] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+              THEN Tail(queue) ELSE network[Producer][other]]]) {
+          request := Head(queue);
           if (next <= NumItems) {
-            network := [network2 EXCEPT ![request.from] = Append(network2[request.from],
-                  [kind |-> Item, number |-> next])];
+            network := [network2 EXCEPT ![request.from] = [other \in DOMAIN network2[request.from]
+                  \cup {Producer} |-> IF other # Producer THEN network2[request.from][other]
+                  ELSE IF Producer \in DOMAIN network2[request.from]
+                  THEN Append(network2[request.from][other], [kind |-> Item, number |-> next])
+                  ELSE <<[kind |-> Item, number |-> next]>>]];
             next := next + 1;
           } else {
-            network := [network2 EXCEPT ![request.from] = Append(network2[request.from], [kind |-> Empty])];
+            network := [network2 EXCEPT ![request.from] = [other \in DOMAIN network2[request.from]
+                  \cup {Producer} |-> IF other # Producer THEN network2[request.from][other]
+                  ELSE IF Producer \in DOMAIN network2[request.from]
+                  THEN Append(network2[request.from][other], [kind |-> Empty]) ELSE <<[kind |-> Empty]>>]];
             told := told \cup {request.from};
           };
         };
@@ -110,12 +107,15 @@ Empty == "empty"
   {
     ask:
       while (working) {
-        network[Producer] := Append(network[Producer], [kind |-> Ask, from |-> self]);
+        network[Producer] := [other \in DOMAIN network[Producer] \cup {self} |-> IF other # self
+              THEN network[Producer][other] ELSE IF self \in DOMAIN network[Producer]
+              THEN Append(network[Producer][other], [kind |-> Ask, from |-> self])
+              ELSE <<[kind |-> Ask, from |-> self]>>];
         take:
-          await network[self] # <<>>;
-          with (message = Head(network[self])) {
-            network[self] := Tail(network[self]);
-            answer := message;
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            answer := Head(queue);
           };
           if (answer.kind = Item) {
             done[self] := Append(done[self], answer.number);

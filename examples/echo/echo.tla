@@ -9,19 +9,8 @@ Callers == 1..NumCallers
 
 (*
 --mpcal Echo {
-  \* A reliable FIFO link: no message is lost, and each sender's messages arrive in order.
-  mapping macro Link {
-    read {
-      await $variable # <<>>;
-      with (message = Head($variable)) {
-        $variable := Tail($variable);
-        yield message;
-      };
-    }
-    write {
-      yield Append($variable, $value);
-    }
-  }
+  \* A network like TCP: no message is lost, and each sender's messages arrive in order.
+  import ReliableLink;
 
   archetype Echoer(ref network[_])
   variables served = 0;
@@ -54,10 +43,10 @@ Callers == 1..NumCallers
     network = [node \in {Server} \cup Callers |-> <<>>];
 
   fair process (server = Server) == instance Echoer(ref network[_])
-    mapping network[_] via Link;
+    mapping network[_] via ReliableLink;
 
   fair process (caller \in Callers) == instance Caller(ref network[_])
-    mapping network[_] via Link;
+    mapping network[_] via ReliableLink;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -70,11 +59,16 @@ Callers == 1..NumCallers
   {
     echo:
       while (served < NumCallers * Rounds) {
-        await network[Server] # <<>>;
-        with (message = Head(network[Server]);
-            network2 = [network EXCEPT ![Server] = Tail(network[Server])];
-            message2 = message) {
-          network := [network2 EXCEPT ![message2.from] = Append(network2[message2.from], message2)];
+        with (sender \in DOMAIN network[Server];
+            queue = network[Server][sender];
+            network2 = [network EXCEPT ![Server] = [other \in
+              {known \in DOMAIN network[Server] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+              THEN Tail(queue) ELSE network[Server][other]]];
+            message = Head(queue)) {
+          network := [network2 EXCEPT ![message.from] = [other \in DOMAIN network2[message.from]
+                \cup {Server} |-> IF other # Server THEN network2[message.from][other]
+                ELSE IF Server \in DOMAIN network2[message.from] THEN Append(network2[message.from][other], message)
+                ELSE <<message>>]];
         };
         served := served + 1;
       };
@@ -86,13 +80,15 @@ Callers == 1..NumCallers
     say:
       while (word < Rounds) {
         word := word + 1;
-        network[Server] := Append(network[Server], [from |-> self, word |-> word]);
+        network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self THEN network[Server][other]
+              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other],
+              [from |-> self, word |-> word]) ELSE <<[from |-> self, word |-> word]>>];
         hear:
-          await network[self] # <<>>;
-          with (message = Head(network[self])) {
-            network[self] := Tail(network[self]);
-            with (message2 = message) {
-              assert message2.word = word;
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            with (message = Head(queue)) {
+              assert message.word = word;
             };
           };
       };
@@ -104,8 +100,10 @@ Callers == 1..NumCallers
 \* BEGIN TRANSLATION
 \* END TRANSLATION
 
-\* A caller's inbox contains only echoes of its own messages.
-OwnEcho == \A c \in Callers : \A n \in DOMAIN network[c] : network[c][n].from = c
+\* A caller's inbox contains only echoes of its own messages. An inbox has one queue for each sender.
+OwnEcho ==
+  \A c \in Callers : \A sender \in DOMAIN network[c] :
+    \A n \in DOMAIN network[c][sender] : network[c][sender][n].from = c
 
 \* Every caller eventually receives all its echoes and terminates.
 AllAnswered == <>(\A c \in Callers : pc[c] = "Done")

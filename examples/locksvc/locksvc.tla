@@ -24,20 +24,7 @@ Grant == "grant"
 
 (*
 --mpcal LockService {
-  \* Each node has one bounded FIFO inbox. A full inbox blocks its senders.
-  mapping macro Inbox {
-    read {
-      await Len($variable) > 0;
-      with (message = Head($variable)) {
-        $variable := Tail($variable);
-        yield message;
-      };
-    }
-    write {
-      await Len($variable) < 2 * Cardinality(Nodes);
-      yield Append($variable, $value);
-    }
-  }
+  import BoundedLink;
 
   archetype LockServer(ref network[_])
   variables message, waiting = <<>>;
@@ -84,11 +71,12 @@ Grant == "grant"
     network = [node \in Nodes |-> <<>>];
     holding = [client \in Clients |-> FALSE];
 
+  \* A client has at most a release and its next request in transit, so a link needs room for only two messages.
   fair process (server = Server) == instance LockServer(ref network[_])
-    mapping network[_] via Inbox;
+    mapping network[_] via BoundedLink(2);
 
   fair process (client \in Clients) == instance LockClient(ref network[_], ref holding[_], 2)
-    mapping network[_] via Inbox;
+    mapping network[_] via BoundedLink(2);
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -97,28 +85,43 @@ Grant == "grant"
     network = [node \in Nodes |-> <<>>];
     holding = [client \in Clients |-> FALSE];
 
+  \* A client has at most a release and its next request in transit, so a link needs room for only two messages.
   fair process (server = Server)
   variables message; waiting = <<>>;
   {
     serve:
       while (TRUE) {
-        await Len(network[Server]) > 0;
-        with (message2 = Head(network[Server])) {
-          network[Server] := Tail(network[Server]);
-          message := message2;
+        with (sender \in DOMAIN network[Server]; queue = network[Server][sender]) {
+          network[Server] := [other \in {known \in DOMAIN network[Server] : known # sender \/ Len(queue) > 1} |-> IF
+                other = sender THEN Tail(queue) ELSE network[Server][other]];
+          message := Head(queue);
         };
         handle:
           if (message.kind = Request) {
             if (waiting = <<>>) {
-              await Len(network[message.from]) < 2 * Cardinality(Nodes);
-              network[message.from] := Append(network[message.from], [kind |-> Grant, from |-> Server]);
+              with (value = message.from) {
+                with (Capacity = 2) {
+                  await (IF Server \in DOMAIN network[value] THEN Len(network[value][Server]) ELSE 0) < Capacity;
+                };
+                network[value] := [other \in DOMAIN network[value] \cup {Server} |-> IF other # Server
+                      THEN network[value][other] ELSE IF Server \in DOMAIN network[value]
+                      THEN Append(network[value][other], [kind |-> Grant, from |-> Server])
+                      ELSE <<[kind |-> Grant, from |-> Server]>>];
+              };
             };
             waiting := Append(waiting, message.from);
           } else {
             waiting := Tail(waiting);
             if (waiting # <<>>) {
-              await Len(network[Head(waiting)]) < 2 * Cardinality(Nodes);
-              network[Head(waiting)] := Append(network[Head(waiting)], [kind |-> Grant, from |-> Server]);
+              with (value2 = Head(waiting)) {
+                with (Capacity2 = 2) {
+                  await (IF Server \in DOMAIN network[value2] THEN Len(network[value2][Server]) ELSE 0) < Capacity2;
+                };
+                network[value2] := [other \in DOMAIN network[value2] \cup {Server} |-> IF other # Server
+                      THEN network[value2][other] ELSE IF Server \in DOMAIN network[value2]
+                      THEN Append(network[value2][other], [kind |-> Grant, from |-> Server])
+                      ELSE <<[kind |-> Grant, from |-> Server]>>];
+              };
             };
           };
       };
@@ -129,20 +132,29 @@ Grant == "grant"
   {
     acquire:
       while (rounds > 0) {
-        await Len(network[Server]) < 2 * Cardinality(Nodes);
-        network[Server] := Append(network[Server], [kind |-> Request, from |-> self]);
+        with (Capacity = 2) {
+          await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < Capacity;
+        };
+        network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self THEN network[Server][other]
+              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other],
+              [kind |-> Request, from |-> self]) ELSE <<[kind |-> Request, from |-> self]>>];
         granted:
-          await Len(network[self]) > 0;
-          with (message2 = Head(network[self])) {
-            network[self] := Tail(network[self]);
-            answer := message2;
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            answer := Head(queue);
           };
           assert answer.kind = Grant;
           holding[self] := TRUE;
         work:
           holding[self] := FALSE;
-          await Len(network[Server]) < 2 * Cardinality(Nodes);
-          network[Server] := Append(network[Server], [kind |-> Release, from |-> self]);
+          with (Capacity = 2) {
+            await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < Capacity;
+          };
+          network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self
+                THEN network[Server][other] ELSE IF self \in DOMAIN network[Server]
+                THEN Append(network[Server][other], [kind |-> Release, from |-> self])
+                ELSE <<[kind |-> Release, from |-> self]>>];
           rounds := rounds - 1;
       };
   }

@@ -7,10 +7,8 @@
 (* another. The client receives a back-end's answer, or a failure once     *)
 (* every back-end has been tried.                                          *)
 (*                                                                         *)
-(* The failure detector may suspect a live back-end, and always suspects a *)
-(* crashed one. Until a crash is detected it is indistinguishable from a   *)
-(* slow back-end, so the model treats the crash and its detection as one   *)
-(* step.                                                                   *)
+(* The failure detector may suspect a live back-end, and eventually        *)
+(* suspects a crashed one. A back-end that crashes stays down.             *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
@@ -28,42 +26,7 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
 
 (*
 --mpcal Proxy {
-  mapping macro Link {
-    read {
-      await Len($variable) > 0;
-      with (message = Head($variable)) {
-        $variable := Tail($variable);
-        yield message;
-      };
-    }
-    write {
-      yield Append($variable, $value);
-    }
-  }
-
-  \* A complete but inaccurate failure detector: it suspects every crashed back-end, and may suspect a live one.
-  mapping macro Detector {
-    read {
-      if ($variable) {
-        yield TRUE;
-      } else {
-        either { yield TRUE; } or { yield FALSE; };
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Passes a response to the application. The model discards it.
-  mapping macro Told {
-    read {
-      assert FALSE;
-    }
-    write {
-      skip;
-    }
-  }
+  import ReliableLink, FailureDetector, Crash, Replies;
 
   archetype Relay(ref network[_], ref suspected[_])
   variables request, message, backend = 0, tried = {};
@@ -106,12 +69,20 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
   {
     receive:
       while (TRUE) {
-        await ~crashed[self];
-        work := network[self];
+        either {
+          work := network[self];
+        } or {
+          await crashed[self];
+          goto Done;
+        };
 
         answer:
-          await ~crashed[self];
-          network[Back] := [id |-> work.id, to |-> work.from, by |-> self];
+          either {
+            network[Back] := [id |-> work.id, to |-> work.from, by |-> self];
+          } or {
+            await crashed[self];
+            goto Done;
+          };
       };
   }
 
@@ -133,25 +104,22 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
   variables
     network = [node \in Inboxes |-> <<>>];
     crashed = [backend \in Backends |-> FALSE];
-    log = <<>>;
+    told = {};
+    \* These budgets exclude no run: every back-end may crash, and every attempt may end in a false suspicion.
+    crashes = NumBackends;
+    mistakes = NumBackends * NumClients * Rounds;
 
   fair process (proxy = Front) == instance Relay(ref network[_], ref crashed[_])
-    mapping network[_] via Link
-    mapping crashed[_] via Detector;
+    mapping network[_] via ReliableLink
+    mapping crashed[_] via FailureDetector(ref mistakes);
 
   fair process (server \in Backends) == instance Backend(ref network[_], ref crashed[_])
-    mapping network[_] via Link;
+    mapping network[_] via ReliableLink
+    mapping crashed[_] via Crash(ref crashes);
 
-  fair process (client \in Clients) == instance Client(ref network[_], ref log, Rounds)
-    mapping network[_] via Link
-    mapping log via Told;
-
-  \* Fault injection: each back-end may crash at any time.
-  process (fate \in {-backend : backend \in Backends})
-  {
-    crash:
-      crashed[-self] := TRUE;
-  }
+  fair process (client \in Clients) == instance Client(ref network[_], ref told, Rounds)
+    mapping network[_] via ReliableLink
+    mapping told via Replies;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -159,46 +127,68 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
   variables
     network = [node \in Inboxes |-> <<>>];
     crashed = [backend2 \in Backends |-> FALSE];
-    log = <<>>;
+    told = {};
+    crashes = NumBackends;
+    mistakes = NumBackends * NumClients * Rounds;
 
   fair process (proxy = Front)
   variables request; message; backend = 0; tried = {};
   {
     accept:
       while (TRUE) {
-        await Len(network[Front]) > 0;
-        with (message2 = Head(network[Front])) {
-          network[Front] := Tail(network[Front]);
-          request := message2;
+        with (sender \in DOMAIN network[Front]; queue = network[Front][sender]) {
+          network[Front] := [other \in {known \in DOMAIN network[Front] : known # sender \/ Len(queue) > 1} |-> IF other
+                = sender THEN Tail(queue) ELSE network[Front][other]];
+          request := Head(queue);
         };
         tried := {};
         forward:
           if (tried = Backends) {
-            network[request.from] := Append(network[request.from], [ok |-> FALSE, id |-> request.id, by |-> Front]);
+            network[request.from] := [other \in DOMAIN network[request.from] \cup {Front} |-> IF other # Front
+                  THEN network[request.from][other] ELSE IF Front \in DOMAIN network[request.from]
+                  THEN Append(network[request.from][other], [ok |-> FALSE, id |-> request.id, by |-> Front])
+                  ELSE <<[ok |-> FALSE, id |-> request.id, by |-> Front]>>];
             goto accept;
           } else {
             with (next \in Backends \ tried) {
               backend := next;
               tried := tried \cup {next};
-              network[next] := Append(network[next], [id |-> request.id, from |-> request.from]);
+              network[next] := [other \in DOMAIN network[next] \cup {Front} |-> IF other # Front
+                    THEN network[next][other] ELSE IF Front \in DOMAIN network[next]
+                    THEN Append(network[next][other], [id |-> request.id, from |-> request.from])
+                    ELSE <<[id |-> request.id, from |-> request.from]>>];
             };
           };
         relay:
           either {
-            await Len(network[Back]) > 0;
-            with (message2 = Head(network[Back]); network2 = [network EXCEPT ![Back] = Tail(network[Back])]) {
-              message := message2;
+            with (sender \in DOMAIN network[Back];
+                queue = network[Back][sender];
+                network2 = [network EXCEPT ![Back] = [other \in
+                  {known \in DOMAIN network[Back] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+                  THEN Tail(queue) ELSE network[Back][other]]]) {
+              message := Head(queue);
               if (message.by = backend /\ message.to = request.from /\ message.id = request.id) {
                 network := [network2 EXCEPT ![request.from] =
-                      Append(network2[request.from], [ok |-> TRUE, id |-> message.id, by |-> backend])];
+                      [other \in DOMAIN network2[request.from] \cup {Front} |-> IF other # Front
+                      THEN network2[request.from][other] ELSE IF Front \in DOMAIN network2[request.from]
+                      THEN Append(network2[request.from][other], [ok |-> TRUE, id |-> message.id, by |-> backend])
+                      ELSE <<[ok |-> TRUE, id |-> message.id, by |-> backend]>>]];
               } else {
                 network := network2;
                 goto relay;
               };
             };
           } or {
-            with (suspectedRead \in IF crashed[backend] THEN {TRUE} ELSE {TRUE, FALSE}) {
-              await suspectedRead;
+            with (branch \in 1..2; suspectedRead = crashed[backend]) {
+              await branch = 2 => mistakes > 0;
+              with (mistakes2 = mistakes - 1;
+                  suspectedRead2 = ~crashed[backend];
+                  suspectedRead3 \in {IF branch = 1 THEN suspectedRead ELSE suspectedRead2}) {
+                with (mistakes3 \in {IF branch = 1 THEN mistakes ELSE mistakes2}) {
+                  mistakes := mistakes3;
+                };
+                await suspectedRead3;
+              };
             };
             goto forward;
           };
@@ -210,15 +200,48 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
   {
     receive:
       while (TRUE) {
-        await ~crashed[self];
-        await Len(network[self]) > 0;
-        with (message2 = Head(network[self])) {
-          network[self] := Tail(network[self]);
-          work := message2;
+        either {
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            work := Head(queue);
+          };
+        } or {
+          with (branch \in 1..2) {
+            await branch = 2 => crashes > 0;
+            with (crashes2 = crashes - 1;
+                crashed2 = [crashed EXCEPT ![self] = TRUE];
+                crashedRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
+                  crashed3 \in {IF branch = 1 THEN crashed ELSE crashed2}) {
+                crashed := crashed3 || crashes := crashes3;
+              };
+              await crashedRead;
+            };
+          };
+          goto Done;
         };
         answer:
-          await ~crashed[self];
-          network[Back] := Append(network[Back], [id |-> work.id, to |-> work.from, by |-> self]);
+          either {
+            network[Back] := [other \in DOMAIN network[Back] \cup {self} |-> IF other # self THEN network[Back][other]
+                  ELSE IF self \in DOMAIN network[Back] THEN Append(network[Back][other],
+                  [id |-> work.id, to |-> work.from, by |-> self])
+                  ELSE <<[id |-> work.id, to |-> work.from, by |-> self]>>];
+          } or {
+            with (branch \in 1..2) {
+              await branch = 2 => crashes > 0;
+              with (crashes2 = crashes - 1;
+                  crashed2 = [crashed EXCEPT ![self] = TRUE];
+                  crashedRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+                with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
+                    crashed3 \in {IF branch = 1 THEN crashed ELSE crashed2}) {
+                  crashed := crashed3 || crashes := crashes3;
+                };
+                await crashedRead;
+              };
+            };
+            goto Done;
+          };
       };
   }
 
@@ -228,22 +251,18 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
     request_:
       while (id < rounds) {
         id := id + 1;
-        network[Front] := Append(network[Front], [id |-> id, from |-> self]);
+        network[Front] := [other \in DOMAIN network[Front] \cup {self} |-> IF other # self THEN network[Front][other]
+              ELSE IF self \in DOMAIN network[Front] THEN Append(network[Front][other], [id |-> id, from |-> self])
+              ELSE <<[id |-> id, from |-> self]>>];
         response:
-          await Len(network[self]) > 0;
-          with (message2 = Head(network[self])) {
-            network[self] := Tail(network[self]);
-            reply := message2;
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            reply := Head(queue);
           };
           assert reply.id = id;
+          told := told \cup {[id |-> id, ok |-> reply.ok, by |-> reply.by]};
       };
-  }
-
-  \* Fault injection: each back-end may crash at any time.
-  process (fate \in {-backend2 : backend2 \in Backends})
-  {
-    crash:
-      crashed[-self] := TRUE;
   }
 }
 \* END PLUSCAL TRANSLATION
@@ -252,13 +271,14 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
 \* BEGIN TRANSLATION
 \* END TRANSLATION
 
+\* The responses that are on their way to client `c`.
+Responses(c) == UNION {{network[c][s][i] : i \in DOMAIN network[c][s]} : s \in DOMAIN network[c]}
+
 \* A client's inbox contains only responses to its current request.
-AnswersMatch ==
-  \A c \in Clients : \A i \in DOMAIN network[c] : network[c][i].id = id[c]
+AnswersMatch == \A c \in Clients : \A r \in Responses(c) : r.id = id[c]
 
 \* A client receives a failure only after every back-end has been tried.
-NoEarlyFailure ==
-  \A c \in Clients : \A i \in DOMAIN network[c] : network[c][i].ok \/ pc[Front] = "accept"
+NoEarlyFailure == \A c \in Clients : \A r \in Responses(c) : r.ok \/ pc[Front] = "accept"
 
 \* Every request is eventually answered, no matter which back-ends crash.
 EveryoneIsServed == <>(\A c \in Clients : pc[c] = "Done")

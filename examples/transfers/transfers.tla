@@ -24,57 +24,20 @@ Branches == 1..NumBranches
 \* The value of `payment` when no payment is pending.
 Nothing == [to |-> 0, amount |-> 0]
 
+\* The payments that a user may order at branch `b`.
+Orders(b) == [to : Branches \ {b}, amount : Amounts]
+
 (*
 --mpcal Transfers {
-  \* A durable FIFO link. Sending and receiving are atomic with the rest of their step, so a message survives a crash of
-  \* either end, and is received exactly once and in its sender's order.
-  mapping macro DurableLink {
-    read {
-      with (from \in {b \in Branches : $variable[b] # <<>>}) {
-        with (message = Head($variable[from])) {
-          $variable[from] := Tail($variable[from]);
-          yield message;
-        };
-      };
-    }
-    write {
-      yield [$variable EXCEPT ![$value.from] = Append(@, $value)];
-    }
-  }
+  import DurableLink, Requests, Crash, restart;
 
-  \* A user orders a payment to another branch.
-  mapping macro Wish {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      with (to \in Branches \ {self}; amount \in Amounts) {
-        yield [to |-> to, amount |-> amount];
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Shows an account statement to the user.
+  \* Shows an account statement to the user. Unlike a reply, a statement answers no request and replaces the last one.
   mapping macro Told {
     read {
       assert FALSE;
     }
     write {
       yield $value;
-    }
-  }
-
-  \* Triggers a crash. Model checking bounds the number of crashes.
-  mapping macro Sometimes {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield TRUE;
-    }
-    write {
-      assert FALSE;
     }
   }
 
@@ -89,9 +52,6 @@ Nothing == [to |-> 0, amount |-> 0]
   )
   variables payment = Nothing;
   {
-    start:
-      payment := Nothing;
-
     serve:
       while (TRUE) {
         either {
@@ -113,53 +73,56 @@ Nothing == [to |-> 0, amount |-> 0]
           };
         } or {
           await crash;
-          goto start;
+          restart();
         };
       };
   }
 
   variables
-    network = [to \in Branches |-> [from \in Branches |-> <<>>]];
+    network = [b \in Branches |-> <<>>];
+    \* @durable
     accounts = [b \in Branches |-> [balance |-> Opening, paid |-> 0, received |-> 0]];
     statements = accounts;
     wishes = Payments;
+    down = FALSE;
     crashes = Crashes;
 
   fair process (branch \in Branches) == instance Branch(
     ref network[_],
     ref wishes,
-    ref crashes,
+    ref down,
     ref accounts[_],
     ref statements[_]
   )
     mapping network[_] via DurableLink
-    mapping wishes via Wish
-    mapping crashes via Sometimes
+    mapping wishes via Requests(Orders(self))
+    mapping down via Crash(ref crashes)
     mapping statements[_] via Told;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm Transfers {
   variables
-    network = [to \in Branches |-> [from \in Branches |-> <<>>]];
+    network = [b \in Branches |-> <<>>];
     accounts = [b \in Branches |-> [balance |-> Opening, paid |-> 0, received |-> 0]];
     statements = accounts;
     wishes = Payments;
+    down = FALSE;
     crashes = Crashes;
 
   fair process (branch2 \in Branches)
   variables payment = Nothing;
   {
-    start:
-      payment := Nothing;
     serve:
       while (TRUE) {
         either {
           await payment = Nothing;
-          await wishes > 0;
-          wishes := wishes - 1;
-          with (to \in Branches \ {self}; amount \in Amounts) {
-            payment := [to |-> to, amount |-> amount];
+          with (Choices = Orders(self)) {
+            await wishes > 0;
+            with (request \in Choices) {
+              wishes := wishes - 1;
+              payment := request;
+            };
           };
         } or {
           await payment # Nothing /\ payment.amount <= accounts[self].balance;
@@ -167,23 +130,33 @@ Nothing == [to |-> 0, amount |-> 0]
             accounts[self] := after;
             statements[self] := after;
           };
-          network[payment.to] := [network[payment.to] EXCEPT ![[from |-> self, amount |-> payment.amount].from] =
-                Append(@, [from |-> self, amount |-> payment.amount])];
+          network[payment.to] := [other \in DOMAIN network[payment.to] \cup {self} |-> IF other # self
+                THEN network[payment.to][other] ELSE IF self \in DOMAIN network[payment.to]
+                THEN Append(network[payment.to][other], [from |-> self, amount |-> payment.amount])
+                ELSE <<[from |-> self, amount |-> payment.amount]>>];
           payment := Nothing;
         } or {
-          with (from \in {b \in Branches : network[self][b] # <<>>}; message = Head(network[self][from])) {
-            network[self][from] := Tail(network[self][from]);
-            with (message2 = message;
-                after2 = [accounts[self] EXCEPT !.balance = @ + message2.amount, !.received = @ + 1]) {
+          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
+                  = sender THEN Tail(queue) ELSE network[self][other]];
+            with (message = Head(queue);
+                after2 = [accounts[self] EXCEPT !.balance = @ + message.amount, !.received = @ + 1]) {
               accounts[self] := after2;
               statements[self] := after2;
             };
           };
         } or {
-          await crashes > 0;
-          crashes := crashes - 1;
-          await TRUE;
-          goto start;
+          with (branch \in 1..2) {
+            await branch = 2 => crashes > 0;
+            with (crashes2 = crashes - 1; crashRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
+                  down2 \in {IF branch = 1 THEN down ELSE TRUE}) {
+                down := down2 || crashes := crashes3;
+              };
+              await crashRead;
+            };
+          };
+          payment := Nothing;
         };
       };
   }
@@ -191,76 +164,8 @@ Nothing == [to |-> 0, amount |-> 0]
 \* END PLUSCAL TRANSLATION
 *)
 
-\* BEGIN TRANSLATION - the hash of the PCal code: PCal-7a6705c9ace79d7061b6111c98039580
-VARIABLES network, accounts, statements, wishes, crashes, pc, payment
-
-vars == << network, accounts, statements, wishes, crashes, pc, payment >>
-
-ProcSet == (Branches)
-
-Init == (* Global variables *)
-        /\ network = [to \in Branches |-> [from \in Branches |-> <<>>]]
-        /\ accounts = [b \in Branches |-> [balance |-> Opening, paid |-> 0, received |-> 0]]
-        /\ statements = accounts
-        /\ wishes = Payments
-        /\ crashes = Crashes
-        (* Process branch2 *)
-        /\ payment = [self \in Branches |-> Nothing]
-        /\ pc = [self \in ProcSet |-> "start"]
-
-start(self) == /\ pc[self] = "start"
-               /\ payment' = [payment EXCEPT ![self] = Nothing]
-               /\ pc' = [pc EXCEPT ![self] = "serve"]
-               /\ UNCHANGED << network, accounts, statements, wishes, crashes >>
-
-serve(self) == /\ pc[self] = "serve"
-               /\ \/ /\ payment[self] = Nothing
-                     /\ wishes > 0
-                     /\ wishes' = wishes - 1
-                     /\ \E to \in Branches \ {self}:
-                          \E amount \in Amounts:
-                            payment' = [payment EXCEPT ![self] = [to |-> to, amount |-> amount]]
-                     /\ pc' = [pc EXCEPT ![self] = "serve"]
-                     /\ UNCHANGED <<network, accounts, statements, crashes>>
-                  \/ /\ payment[self] # Nothing /\ payment[self].amount <= accounts[self].balance
-                     /\ LET after == [accounts[self] EXCEPT !.balance = @ - payment[self].amount, !.paid = @ + 1] IN
-                          /\ accounts' = [accounts EXCEPT ![self] = after]
-                          /\ statements' = [statements EXCEPT ![self] = after]
-                     /\ network' = [network EXCEPT ![payment[self].to] =                  [network[payment[self].to] EXCEPT ![[from |-> self, amount |-> payment[self].amount].from] =
-                                                                         Append(@, [from |-> self, amount |-> payment[self].amount])]]
-                     /\ payment' = [payment EXCEPT ![self] = Nothing]
-                     /\ pc' = [pc EXCEPT ![self] = "serve"]
-                     /\ UNCHANGED <<wishes, crashes>>
-                  \/ /\ \E from \in {b \in Branches : network[self][b] # <<>>}:
-                          LET message == Head(network[self][from]) IN
-                            /\ network' = [network EXCEPT ![self][from] = Tail(network[self][from])]
-                            /\ LET message2 == message IN
-                                 LET after2 == [accounts[self] EXCEPT !.balance = @ + message2.amount, !.received = @ + 1] IN
-                                   /\ accounts' = [accounts EXCEPT ![self] = after2]
-                                   /\ statements' = [statements EXCEPT ![self] = after2]
-                     /\ pc' = [pc EXCEPT ![self] = "serve"]
-                     /\ UNCHANGED <<wishes, crashes, payment>>
-                  \/ /\ crashes > 0
-                     /\ crashes' = crashes - 1
-                     /\ TRUE
-                     /\ pc' = [pc EXCEPT ![self] = "start"]
-                     /\ UNCHANGED <<network, accounts, statements, wishes, payment>>
-
-branch2(self) == start(self) \/ serve(self)
-
-(* Allow infinite stuttering to prevent deadlock on termination. *)
-Terminating == /\ \A self \in ProcSet: pc[self] = "Done"
-               /\ UNCHANGED vars
-
-Next == (\E self \in Branches: branch2(self))
-           \/ Terminating
-
-Spec == /\ Init /\ [][Next]_vars
-        /\ \A self \in Branches : WF_vars(branch2(self))
-
-Termination == <>(\A self \in ProcSet: pc[self] = "Done")
-
-\* END TRANSLATION - the hash of the generated TLA code (remove to silence divergence warnings): TLA-b8bd92e54875f924a63e5080f04d60b2
+\* BEGIN TRANSLATION
+\* END TRANSLATION
 
 RECURSIVE Sum(_, _)
 Sum(f, keys) == IF keys = {} THEN 0 ELSE LET k == CHOOSE k \in keys : TRUE IN f[k] + Sum(f, keys \ {k})
@@ -268,7 +173,8 @@ Sum(f, keys) == IF keys = {} THEN 0 ELSE LET k == CHOOSE k \in keys : TRUE IN f[
 RECURSIVE SumOf(_)
 SumOf(messages) == IF messages = <<>> THEN 0 ELSE Head(messages).amount + SumOf(Tail(messages))
 
-OnTheWay == Sum([to \in Branches |-> Sum([from \in Branches |-> SumOf(network[to][from])], Branches)], Branches)
+OnTheWayTo(to) == Sum([from \in DOMAIN network[to] |-> SumOf(network[to][from])], DOMAIN network[to])
+OnTheWay == Sum([to \in Branches |-> OnTheWayTo(to)], Branches)
 InAccounts == Sum([branch \in Branches |-> accounts[branch].balance], Branches)
 
 \* Money is conserved: the accounts and the transfers in flight add up to the opening total.

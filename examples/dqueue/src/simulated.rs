@@ -2,29 +2,21 @@
 //!
 //! Crashes are not injected, because a crashed process would lose its work in progress.
 
-use std::future::pending;
-use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
-use clap::Parser;
+use anyhow::ensure;
 use mpcal_check::simulation::{self, Faults};
-use mpcal_runtime::Node;
 use tokio::time::sleep;
 
-use crate::arguments::Arguments;
-use crate::model::PRODUCER;
-use crate::Queue;
+use crate::all_done;
+use crate::model::{self, Constants};
+
+const CONSTANTS: Constants = Constants { num_consumers: 3, num_items: 1000 };
 
 #[test]
 fn each_item_is_done_once_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
-        let arguments = Arguments::parse_from(["dqueue", "--items", "1000"]);
-        let queue = Arc::new(Queue::new(&arguments).expect("the constants are valid"));
-        for id in PRODUCER..=queue.constants.num_consumers {
-            let queue = queue.clone();
-            simulation.node(format!("process {id}"), move || run_node(queue.clone(), id));
-        }
+        let cluster = simulation.deploy(&model::deployment().constants(CONSTANTS));
         let (during, per_minute) = (Duration::from_secs(2), 150.0);
         let faults = Faults {
             during,
@@ -35,22 +27,16 @@ fn each_item_is_done_once_under_faults() {
         };
         simulation.faults(faults);
         simulation.run(|_| async move {
-            let items = queue.constants.num_items;
-            while queue.all_done().len() < items as usize {
+            let (items, mut consumers) = (CONSTANTS.num_items, Vec::new());
+            for id in 1..=CONSTANTS.num_consumers {
+                consumers.push(cluster.process(id).await);
+            }
+            while all_done(&consumers)?.len() < items as usize {
                 sleep(Duration::from_millis(100)).await;
             }
-            ensure!(queue.all_done().into_iter().eq(1..=items), "an item was lost or done twice");
+            ensure!(all_done(&consumers)?.into_iter().eq(1..=items), "an item was lost or done twice");
             Ok(())
         })
     });
     println!("{summary}");
-}
-
-/// Runs the producer or consumer `id` as a simulated node.
-async fn run_node(queue: Arc<Queue>, id: i64) -> Result<()> {
-    let mut node = Node::new();
-    // Keep the mailbox open, because the last message may still be in flight.
-    let _network = queue.spawn(&mut node, &[id]).await?;
-    node.join().await?;
-    pending().await
 }

@@ -1,18 +1,13 @@
 //! An echo server and its callers, over TCP.
 //!
-//! This is the smallest example of binding a model to real resources: the model's `network` parameter becomes a TCP
-//! mailbox.
+//! The compiler generates the nodes from the model, so this program only chooses which of them to run.
 
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Result;
 use clap::{value_parser, Parser};
-use loopback::Loopback;
-use mpcal_runtime::resource::Mailboxes;
-use mpcal_runtime::Node;
 
-use crate::model::{Caller, CallerParameters, Constants, Echoer, EchoerParameters, Link, Message, SERVER};
+use crate::model::{echoer, Constants, ServerHandle, SERVER};
 
 #[cfg(test)]
 mod simulated;
@@ -21,9 +16,6 @@ mod simulated;
 mod model {
     mpcal_runtime::include_model!("echo");
 }
-
-/// TCP mailboxes behave like the model's `Link`: they lose no messages and preserve each sender's order.
-impl Link for Mailboxes<i64, Message> {}
 
 const CONSTANTS: Constants = Constants { num_callers: 3, rounds: 1000 };
 
@@ -42,24 +34,22 @@ struct Arguments {
 #[tokio::main]
 async fn main() -> Result<()> {
     let Arguments { process, base_port } = Arguments::parse();
-    let (constants, all_ids) = (Arc::new(CONSTANTS), SERVER..=CONSTANTS.num_callers);
-    let loopback = Loopback::new(base_port, all_ids.clone());
-    let mut node = Node::new();
-    for id in process.map_or(all_ids, |id| id..=id) {
-        let network = loopback.open(id, constants.identity()).await?;
-        // On shutdown, give the peers up to a second to receive the last messages.
-        node.drain(&network, Duration::from_secs(1));
-        if id == SERVER {
-            node.spawn(Echoer::new(id, &constants, EchoerParameters { network })?);
-        } else {
-            node.spawn(Caller::new(id, &constants, CallerParameters { network })?);
-        }
-        loopback.announce_when_ready(&mut node, id);
+    let deployment = model::deployment().constants(CONSTANTS);
+    let cluster = deployment.loopback(base_port)?;
+    if let Some(id) = process {
+        loopback::start(&deployment, &cluster, id).await?.run().await?;
+        return Ok(());
+    }
+    let mut nodes = loopback::start_all(&deployment, &cluster).await?;
+    for (id, node) in (SERVER..).zip(nodes.nodes()) {
+        eprintln!("process {id} is ready on {}", node.address());
     }
     let started = Instant::now();
-    node.run().await?;
-    let (calls, seconds) = (constants.num_callers * constants.rounds, started.elapsed().as_secs_f64());
-    if process.is_none() {
+    nodes.run().await?;
+    let (calls, seconds) = (CONSTANTS.num_callers * CONSTANTS.rounds, started.elapsed().as_secs_f64());
+    // Ctrl-C may have stopped the server early.
+    let server = nodes.process::<ServerHandle>(SERVER)?.final_state::<echoer::State>();
+    if server.is_some_and(|server| server.served == calls) {
         println!("every caller was answered: {calls} calls, {:.0} a second", calls as f64 / seconds);
     }
     Ok(())

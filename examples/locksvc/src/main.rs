@@ -13,14 +13,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{ensure, Result};
-use loopback::Loopback;
-use mpcal_runtime::resource::{Mailboxes, Shared};
-use mpcal_runtime::{Counters, Node};
+use mpcal_runtime::resource::Shared;
+use mpcal_runtime::Counters;
 
 use crate::arguments::{Arguments, Role};
-use crate::model::{
-    Constants, Inbox, LockClient, LockClientParameters, LockServer, LockServerParameters, Message, SERVER,
-};
+use crate::model::{Constants, Deployment, SERVER};
 use crate::report::Report;
 use crate::work::{Register, Work};
 
@@ -29,101 +26,51 @@ mod model {
     mpcal_runtime::include_model!("locksvc");
 }
 
-/// TCP mailboxes behave like the model's `Inbox`: while both processes are alive, no message is lost and each sender's
-/// order is preserved. A full inbox blocks its senders (backpressure).
-impl Inbox for Mailboxes<i64, Message> {}
-
 // Only the lock holder has work to do at any time, so a second thread would only add wake-ups.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let arguments = Arguments::read();
-    let service = Service::new(&arguments)?;
-    match arguments.role {
-        None => service.run_all().await,
-        Some(Role::Server) => service.run_server().await,
-        Some(Role::Client { id }) => service.run_client(id).await,
-    }
+    let register = Register::new(Duration::from_millis(arguments.work), arguments.quiet || arguments.json);
+    let deployment = deployment(&arguments, register.clone());
+    let cluster = deployment.loopback(arguments.base_port)?;
+    let counters = match arguments.role {
+        None => {
+            let mut clients = loopback::start_all(&deployment, &cluster).await?;
+            // The server never terminates, so wait only for the clients.
+            let mut server = clients.take("server")?;
+            tokio::select! {
+                ended = clients.run() => ended?,
+                failed = server.join() => failed?,
+            }
+        }
+        Some(Role::Client { id }) => loopback::start(&deployment, &cluster, id).await?.run().await?,
+        Some(Role::Server) => {
+            loopback::start(&deployment, &cluster, SERVER).await?.run().await?;
+            return Ok(());
+        }
+    };
+    report(&register, counters, arguments.json)
 }
 
-/// The configuration and the shared counter of the lock service.
-struct Service {
-    constants: Arc<Constants>,
-    loopback: Loopback,
-    rounds: i64,
-    register: Arc<Register>,
-    json: bool,
+/// Returns the nodes of the lock service, whose clients increment `register` while they hold the lock.
+fn deployment(arguments: &Arguments, register: Arc<Register>) -> Deployment {
+    let rounds = arguments.rounds;
+    model::deployment()
+        .constants(Constants { num_clients: arguments.clients })
+        .bind_holding(move |client| Ok(Work::new(client.id(), register.clone())))
+        .bind_rounds(move |_| Ok(Shared::new(rounds)))
 }
 
-impl Service {
-    fn new(arguments: &Arguments) -> Result<Self> {
-        let constants = Constants { num_clients: arguments.clients };
-        constants.check()?;
-        Ok(Self {
-            constants: Arc::new(constants),
-            loopback: Loopback::new(arguments.base_port, SERVER..=arguments.clients),
-            rounds: arguments.rounds,
-            register: Register::new(Duration::from_millis(arguments.work), arguments.quiet || arguments.json),
-            json: arguments.json,
-        })
+/// Prints the result. Fails if `register` has lost an update.
+fn report(register: &Register, counters: Counters, as_json: bool) -> Result<()> {
+    let report = Report::new(register.operations(), register.count(), register.elapsed(), counters);
+    if as_json {
+        println!("{}", serde_json::to_string(&report)?);
+    } else {
+        println!("{report}");
     }
-
-    /// Runs the server and all clients until the clients finish. The server never terminates.
-    async fn run_all(&self) -> Result<()> {
-        let (mut server, mut clients) = (Node::new(), Node::new());
-        self.spawn_server(&mut server).await?;
-        for id in 1..=self.constants.num_clients {
-            self.spawn_client(&mut clients, id).await?;
-        }
-        let counters = tokio::select! {
-            ended = clients.run() => ended?,
-            failed = server.join() => failed?,
-        };
-        self.report(counters)
-    }
-
-    async fn run_server(&self) -> Result<()> {
-        let mut node = Node::new();
-        self.spawn_server(&mut node).await?;
-        self.loopback.announce_when_ready(&mut node, SERVER);
-        node.run().await?;
-        Ok(())
-    }
-
-    async fn run_client(&self, id: i64) -> Result<()> {
-        let mut node = Node::new();
-        self.spawn_client(&mut node, id).await?;
-        self.loopback.announce_when_ready(&mut node, id);
-        self.report(node.run().await?)
-    }
-
-    async fn spawn_server(&self, node: &mut Node) -> Result<()> {
-        let network = self.loopback.open(SERVER, self.constants.identity()).await?;
-        node.spawn(LockServer::new(SERVER, &self.constants, LockServerParameters { network })?);
-        Ok(())
-    }
-
-    /// Spawns client `id` in `node` and returns the client's mailbox.
-    async fn spawn_client(&self, node: &mut Node, id: i64) -> Result<Mailboxes<i64, Message>> {
-        let network = self.loopback.open(id, self.constants.identity()).await?;
-        // On shutdown, wait for the final release to be delivered. The wait is bounded because the server may be gone.
-        node.drain(&network, Duration::from_secs(1));
-        let holding = Work::new(id, self.register.clone());
-        let parameters = LockClientParameters { network: network.clone(), holding, rounds: Shared::new(self.rounds) };
-        node.spawn(LockClient::new(id, &self.constants, parameters)?);
-        Ok(network)
-    }
-
-    fn report(&self, counters: Counters) -> Result<()> {
-        let register = &self.register;
-        let report = Report::new(register.operations(), register.count(), register.elapsed(), counters);
-        if self.json {
-            println!("{}", serde_json::to_string(&report)?);
-        } else {
-            println!("{report}");
-        }
-        ensure!(report.lost == 0, "mutual exclusion was violated: {} updates were lost", report.lost);
-        Ok(())
-    }
+    ensure!(report.lost == 0, "mutual exclusion was violated: {} updates were lost", report.lost);
+    Ok(())
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 pub mod keys;
 #[cfg(feature = "signatures")]
 pub mod liar;
+mod nodes;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -14,6 +15,8 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Message};
 use mpcal_runtime::{Identity, Node};
 use tokio::sync::mpsc::{channel, Receiver};
+
+pub use crate::nodes::{explain, start, start_all};
 
 /// An address book that maps each process of a system to a port on 127.0.0.1.
 #[derive(Clone, Debug)]

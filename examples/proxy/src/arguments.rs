@@ -33,7 +33,7 @@ pub struct Arguments {
     #[arg(value_parser = value_parser!(i64).range(0..=1_000_000_000))]
     pub rounds: i64,
 
-    /// The relay's port on 127.0.0.1; process ID listens on PORT + ID, and the back-ends' heartbeat ports follow
+    /// The relay's port on 127.0.0.1; a back-end or client listens on PORT + ID - 1
     #[arg(long, global = true, value_name = "PORT", default_value_t = 7600)]
     #[arg(value_parser = value_parser!(u16).range(1..=62_000))]
     pub base_port: u16,

@@ -5,20 +5,20 @@
 //! processes.
 
 mod arguments;
-mod cluster;
 #[cfg(test)]
 mod simulated;
 mod summary;
 
 use std::collections::BTreeMap;
+use std::future::Future;
 
-use anyhow::{ensure, Result};
+use anyhow::Result;
+use mpcal_runtime::deploy::{self, Cluster, RunningCluster};
 use mpcal_runtime::resource::{output, OutputReceiver};
-use mpcal_runtime::Node;
+use mpcal_runtime::Counters;
 
 use crate::arguments::{Arguments, Role};
-use crate::cluster::Cluster;
-use crate::model::{Constants, ToldRecord, FRONT};
+use crate::model::{Constants, Deployment, Told, FRONT};
 use crate::summary::Summary;
 
 /// The code generated from `proxy.tla`.
@@ -29,35 +29,46 @@ mod model {
 #[tokio::main]
 async fn main() -> Result<()> {
     let Arguments { role, backends, clients, rounds, base_port } = Arguments::read();
-    let constants = Constants { num_backends: backends, num_clients: clients, rounds };
-    let cluster = Cluster::new(constants, base_port)?;
-    match role {
-        None => run_all(&cluster).await,
-        Some(Role::Relay) => run_relay(&cluster).await,
-        Some(Role::Backend { id }) => run_backend(&cluster, id).await,
-        Some(Role::Client { id }) => run_client(&cluster, id).await,
+    let (deployment, answers) = deployment(Constants { num_backends: backends, num_clients: clients, rounds });
+    let cluster = deployment.loopback(base_port)?;
+    let id = match role {
+        None => return run_all(loopback::start_all(&deployment, &cluster).await?, &cluster, &answers).await,
+        Some(Role::Relay) => FRONT,
+        Some(Role::Backend { id } | Role::Client { id }) => id,
+    };
+    let mut node = loopback::start(&deployment, &cluster, id).await?;
+    let mut summary = Summary::new();
+    receive_during(node.run(), &answers, |response| summary.add(&response)).await?;
+    if let Some(Role::Client { .. }) = role {
+        println!("{summary}");
     }
+    Ok(())
+}
+
+/// Returns the nodes of the service, and one queue for the responses that all clients receive.
+fn deployment(constants: Constants) -> (Deployment, OutputReceiver<Told>) {
+    let (told, answers) = output(16);
+    (model::deployment().constants(constants).bind_told(move |_| Ok(told.clone())), answers)
 }
 
 /// Runs the whole service, and kills the busiest back-end once half of the requests have been answered.
-async fn run_all(cluster: &Cluster) -> Result<()> {
-    let constants = &cluster.constants;
-    let mut relay = cluster.relay().await?;
-    let mut backends = BTreeMap::new();
-    for id in constants.backends()?.iter() {
-        backends.insert(*id, cluster.backend(*id).await?);
+async fn run_all(
+    mut nodes: RunningCluster<Constants>,
+    cluster: &Cluster<Constants>,
+    answers: &OutputReceiver<Told>,
+) -> Result<()> {
+    // The relay and the back-ends never terminate, so only the clients stay in `nodes`.
+    let (mut relay, mut backends) = (nodes.take(cluster.node_of(FRONT)?)?, BTreeMap::new());
+    for id in cluster.constants.backends()?.iter() {
+        backends.insert(*id, nodes.take(cluster.node_of(*id)?)?);
     }
-    let (told, answers) = output(16);
-    let mut clients = Node::new();
-    for id in constants.clients()?.iter() {
-        cluster.client(&mut clients, *id, told.clone()).await?;
-    }
-    let requests = constants.num_clients * constants.rounds;
+    let requests = cluster.constants.num_clients * cluster.constants.rounds;
     let mut summary = Summary::new();
-    let running = run_clients(&mut clients, &answers, |response| {
+    let running = receive_during(nodes.run(), answers, |response| {
         summary.add(&response);
         if let (true, Some(id)) = (summary.requests() == requests / 2, summary.busiest()) {
             println!("killing back-end {id}, which has answered the most requests");
+            // Dropping a node closes its sockets, as a crash would.
             backends.remove(&id);
         }
     });
@@ -66,43 +77,17 @@ async fn run_all(cluster: &Cluster) -> Result<()> {
         failed = relay.join() => drop(failed?),
     }
     println!("{summary}");
-    if !clients.stop_handle().is_stopped() {
-        ensure!(summary.requests() == requests, "only {} of {requests} requests were answered", summary.requests());
+    if summary.requests() == requests {
         println!("every request was answered");
     }
     Ok(())
 }
 
-async fn run_relay(cluster: &Cluster) -> Result<()> {
-    let mut node = cluster.relay().await?;
-    cluster.announce_when_ready(&mut node, FRONT);
-    node.run().await?;
-    Ok(())
-}
-
-async fn run_backend(cluster: &Cluster, id: i64) -> Result<()> {
-    let mut backend = cluster.backend(id).await?;
-    cluster.announce_when_ready(&mut backend.node, id);
-    backend.node.run().await?;
-    Ok(())
-}
-
-async fn run_client(cluster: &Cluster, id: i64) -> Result<()> {
-    let (told, answers) = output(16);
-    let mut node = Node::new();
-    cluster.client(&mut node, id, told).await?;
-    cluster.announce_when_ready(&mut node, id);
-    let mut summary = Summary::new();
-    run_clients(&mut node, &answers, |response| summary.add(&response)).await?;
-    println!("{summary}");
-    Ok(())
-}
-
-/// Runs the clients until they finish, and calls `on_response` for each response that they receive.
-async fn run_clients(
-    clients: &mut Node,
-    answers: &OutputReceiver<ToldRecord>,
-    mut on_response: impl FnMut(ToldRecord),
+/// Waits until `running` completes, and calls `on_response` for each response that a client receives.
+async fn receive_during(
+    running: impl Future<Output = deploy::Result<Counters>>,
+    answers: &OutputReceiver<Told>,
+    mut on_response: impl FnMut(Told),
 ) -> Result<()> {
     let forever = async {
         loop {
@@ -110,7 +95,7 @@ async fn run_clients(
         }
     };
     tokio::select! {
-        ended = clients.run() => drop(ended?),
+        ended = running => drop(ended?),
         () = forever => {}
     }
     while let Some(response) = answers.try_receive() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Instant;
 
-use crate::model::ToldRecord;
+use crate::model::Told;
 
 /// The number of requests that each back-end answered.
 pub struct Summary {
@@ -21,7 +21,7 @@ impl Summary {
     }
 
     /// Counts one response.
-    pub fn add(&mut self, response: &ToldRecord) {
+    pub fn add(&mut self, response: &Told) {
         if response.ok {
             *self.by_backend.entry(response.by).or_default() += 1;
         } else {

@@ -1,121 +1,82 @@
-//! A branch: binds the model's `Branch` archetype to a durable account and durable mailboxes.
+//! A branch: the generated node, and the services that order its payments and show its statements.
 
-use std::collections::BTreeMap;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
-use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{
-    input, output, Durable, Family, Input, InputSender, MailboxConfig, Mailboxes, Output, OutputReceiver,
-};
-use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::Node;
+use anyhow::Result;
+use mpcal_runtime::deploy::BoxError;
+use mpcal_runtime::resource::{output, Durable, Output, OutputReceiver};
 use tokio::time::sleep;
 
 use crate::arguments::Arguments;
-use crate::model::{
-    Account, Branch, BranchParameters, Constants, DurableLink, Message, Payment, Sometimes, Told, Wish,
-};
-
-/// Durable mailboxes record each send and each receive in the write-ahead log, so messages survive a crash of either
-/// end.
-impl DurableLink for Mailboxes<i64, Message> {}
-
-/// Payment orders arrive through an input channel.
-impl Wish for Input<Payment> {}
-
-/// The model simulates a crash when its `crash` parameter yields `TRUE`. A real branch crashes by being killed instead,
-/// so the parameter is bound to a channel that stays empty.
-impl Sometimes for Input<bool> {}
+use crate::model::{self, Account, BranchHandle, Constants, Deployment, Payment, Told};
 
 /// Implements the model's `Told` mapping macro with an output channel. The channel reports an account's new state only
 /// after that state is durable.
-impl Told for Family<i64, Output<Account>> {}
+impl Told for Output<Account> {}
 
 /// The opening balance of each account.
 pub const OPENING: i64 = 100;
 
-/// A running branch, with the channels for its payment orders and account statements.
-pub struct Running {
-    pub node: Node,
-    /// The account as it was recovered from the write-ahead log.
-    pub recovered: Account,
-    pub orders: InputSender<Payment>,
-    pub statements: OutputReceiver<Account>,
-}
-
 /// Runs branch `id` until it is stopped or killed. Makes its remaining payments, and prints its account after each
 /// change.
 pub async fn run(arguments: &Arguments, data: &Path, id: i64) -> Result<()> {
-    let Running { mut node, recovered, orders, statements } = start(arguments, data, id).await?;
-    println!("{}", line(&recovered));
-    let pay = async {
-        pay(arguments, id, recovered.paid, &orders, Duration::ZERO).await;
-        std::future::pending().await
-    };
-    tokio::select! {
-        ended = node.run() => drop(ended?),
-        () = show(&statements) => {}
-        () = pay => {}
+    let deployment = deployment(arguments, Duration::ZERO, |_, account| {
+        println!("{} {} {}", account.balance, account.paid, account.received);
+        Ok(())
+    });
+    let cluster = deployment.loopback(arguments.base_port)?.data(data);
+    let started = deployment.start(&cluster, cluster.node_of(id)?).await;
+    started.map_err(|error| loopback::explain(error, &cluster))?.run().await?;
+    Ok(())
+}
+
+/// Returns the nodes of the bank. A branch waits for `pause` before each payment, and calls `show` with its ID and its
+/// account, first as recovered from the write-ahead log and then after each change.
+pub fn deployment(
+    arguments: &Arguments,
+    pause: Duration,
+    show: impl Fn(i64, Account) -> Result<()> + Clone + Send + Sync + 'static,
+) -> Deployment {
+    let payments = arguments.payments;
+    model::deployment()
+        .constants(Constants::for_production(arguments.branches, OPENING))
+        // Existing logs store the account as `account`, and the generated binding would call it `accounts[ID]`.
+        .bind_account(|branch| {
+            let opening = Account { balance: OPENING, paid: 0, received: 0 };
+            let account = Durable::new(&branch.node().wal()?, "account", opening)?;
+            branch.provide(account.load());
+            Ok(account)
+        })
+        .bind_statement(|branch| {
+            let (statement, statements) = output::<Account>(256);
+            branch.provide(statements);
+            Ok(statement)
+        })
+        .serve_branch(move |branch| pay(branch, payments, pause))
+        .serve_branch(move |branch| show_statements(branch, show.clone()))
+}
+
+/// Submits the `payments` that `branch` had not made before its last crash. Waits for `pause` before each.
+async fn pay(branch: BranchHandle, payments: i64, pause: Duration) -> Result<(), BoxError> {
+    let (recovered, orders) = (branch.handle::<Account>("account")?, branch.wish()?);
+    let branches = branch.constants().num_branches;
+    for number in recovered.paid..payments {
+        if !pause.is_zero() {
+            sleep(pause).await;
+        }
+        let to = 1 + (branch.id() + number % (branches - 1)) % branches;
+        orders.send(Payment { to, amount: 1 + number % 3 }).await;
     }
     Ok(())
 }
 
-/// Starts branch `id`, recovering its account and messages from its write-ahead log in `data`.
-pub async fn start(arguments: &Arguments, data: &Path, id: i64) -> Result<Running> {
-    let constants = Arc::new(Constants { num_branches: arguments.branches, opening: OPENING, ..Constants::checked() });
-    constants.check()?;
-    let wal = Wal::open(data.join(format!("branch-{id}.wal")), &WalConfig::default())?;
-    let account = Durable::new(&wal, "account", Account { balance: OPENING, paid: 0, received: 0 })?;
-    let recovered = account.load();
-    let ((orders, wish), (statement, statements)) = (input(256), output(256));
-    let parameters = BranchParameters {
-        network: open(arguments, &constants, &wal, id).await?,
-        wish,
-        crash: input(1).1,
-        account: Family::from_iter([(id, account)]),
-        statement: Family::from_iter([(id, statement)]),
-    };
-    let mut node = Node::new();
-    node.stop_with(&wal);
-    node.spawn(Branch::new(id, &constants, parameters)?);
-    Ok(Running { node, recovered, orders, statements })
-}
-
-/// Submits branch `id`'s remaining payments, given that `paid` were made before the last crash. Waits for `pause`
-/// before each.
-pub async fn pay(arguments: &Arguments, id: i64, paid: i64, orders: &InputSender<Payment>, pause: Duration) {
-    let others = arguments.branches - 1;
-    for number in paid..arguments.payments {
-        if !pause.is_zero() {
-            sleep(pause).await;
-        }
-        let to = 1 + (id + number % others) % arguments.branches;
-        orders.send(Payment { to, amount: 1 + number % 3 }).await;
-    }
-}
-
-/// Opens the durable mailbox of branch `id`.
-async fn open(arguments: &Arguments, constants: &Constants, wal: &Wal, id: i64) -> Result<Mailboxes<i64, Message>> {
-    let address = |id| (id, SocketAddr::from((Ipv4Addr::LOCALHOST, arguments.base_port + (id - 1) as u16)));
-    let addresses: BTreeMap<_, _> = (1..=arguments.branches).map(address).collect();
-    let listening = Listener::bind(addresses[&id]).await;
-    let listener = listening.with_context(|| format!("cannot listen on {}, see --base-port", addresses[&id]))?;
-    let config = MailboxConfig { model: constants.identity(), ..MailboxConfig::default() };
-    Ok(Mailboxes::durable(Some(listener), [id], &addresses, &config, wal, "network")?)
-}
-
-/// Prints the account whenever it changes.
-async fn show(statements: &OutputReceiver<Account>) {
+/// Passes the recovered account of `branch` to `show`, and then each statement.
+async fn show_statements(branch: BranchHandle, show: impl Fn(i64, Account) -> Result<()>) -> Result<(), BoxError> {
+    let statements: OutputReceiver<Account> = branch.handle("statement")?;
+    show(branch.id(), branch.handle("account")?)?;
     loop {
-        println!("{}", line(&statements.receive().await));
+        let account = statements.receive().await;
+        show(branch.id(), account)?;
     }
-}
-
-/// Formats an account as one line: the balance, the number of payments made and the number received.
-fn line(account: &Account) -> String {
-    format!("{} {} {}", account.balance, account.paid, account.received)
 }

@@ -25,7 +25,6 @@ async fn main() -> Result<()> {
         Some(data) => (data.clone(), None),
         None => tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?,
     };
-    std::fs::create_dir_all(&data)?;
     match arguments.role {
         None => demo::run(&arguments, &data).await,
         Some(Role::Branch { id }) => branch::run(&arguments, &data, id).await,

@@ -1,7 +1,6 @@
 //! Deterministic simulation of the branches under crashes, power losses and partitions, while they transfer money.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use crate::arguments::Arguments;
-use crate::branch::{pay, start, Running, OPENING};
+use crate::branch::{deployment, OPENING};
 use crate::model::Account;
 
 /// The most recently reported state of each branch's account, by branch ID.
@@ -21,12 +20,11 @@ type Statements = Mutex<BTreeMap<i64, Account>>;
 #[test]
 fn no_money_is_lost_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
-        let arguments = Arc::new(Arguments::parse_from(["transfers", "--payments", "200"]));
+        let arguments = Arguments::parse_from(["transfers", "--payments", "200"]);
         let latest = Arc::new(Statements::default());
-        for id in 1..=arguments.branches {
-            let (arguments, latest) = (arguments.clone(), latest.clone());
-            simulation.node(format!("branch {id}"), move || run_node(arguments.clone(), latest.clone(), id));
-        }
+        let recorded = latest.clone();
+        let show = move |id, account| record(&recorded, id, &account);
+        simulation.deploy(&deployment(&arguments, Duration::from_millis(100), show));
         let during = Duration::from_secs(20);
         simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
         simulation.run(|_| async move {
@@ -44,30 +42,11 @@ fn no_money_is_lost_under_faults() {
     println!("{summary}");
 }
 
-/// Runs branch `id` from one start until its next crash. Fails if the branch's account is ever older than a state that
-/// the branch reported earlier, which would mean that a durable change was lost.
-async fn run_node(arguments: Arc<Arguments>, latest: Arc<Statements>, id: i64) -> Result<()> {
-    let Running { mut node, recovered, orders, statements } = start(&arguments, Path::new("data"), id).await?;
-    let record = |account: Account| {
-        let before = latest.lock().insert(id, account.clone());
-        let is_current = before.is_none_or(|before| before.paid <= account.paid && before.received <= account.received);
-        ensure!(is_current, "branch {id} lost payments that an earlier statement showed");
-        Ok(())
-    };
-    record(recovered.clone())?;
-    let show = async {
-        loop {
-            record(statements.receive().await)?;
-        }
-    };
-    let pay = async {
-        pay(&arguments, id, recovered.paid, &orders, Duration::from_millis(100)).await;
-        std::future::pending().await
-    };
-    tokio::select! {
-        biased;
-        ended = node.join() => Ok(ended.map(drop)?),
-        failed = show => failed,
-        () = pay => Ok(()),
-    }
+/// Records a statement of branch `id`. Fails if it is older than an earlier statement, which would mean that a durable
+/// change was lost.
+fn record(latest: &Statements, id: i64, account: &Account) -> Result<()> {
+    let before = latest.lock().insert(id, account.clone());
+    let is_current = before.is_none_or(|before| before.paid <= account.paid && before.received <= account.received);
+    ensure!(is_current, "branch {id} lost payments that an earlier statement showed");
+    Ok(())
 }

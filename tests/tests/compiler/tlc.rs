@@ -361,9 +361,9 @@ const FAULTS: &[Fault] = &[
     },
     Fault {
         example: "transfers",
-        // A branch forgets that it has received a message.
-        text: "          $variable[from] := Tail($variable[from]);",
-        replacement: "          either { $variable[from] := Tail($variable[from]); } or { skip; };",
+        // A crash resets a branch's account.
+        text: "\\* @durable",
+        replacement: "",
         expected_error: "Invariant MoneyIsKept is violated",
     },
 ];
