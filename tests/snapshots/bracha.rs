@@ -54,6 +54,33 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_nodes: i64, liars: rt::Set<i64>) -> Self {
+            Self {
+                num_nodes,
+                liars,
+                num_broadcasts: 1,
+                values: rt::Set::from([
+                    rt::Str::literal("heads"),
+                    rt::Str::literal("tails"),
+                ]),
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_nodes > 0, "ASSUME NumNodes > 0 (bracha.tla:19:8)")?;
+            rt::assume(
+                rt::cardinality(&self.liars) <= self.faults()?,
+                "ASSUME Cardinality(Liars) <= Faults (bracha.tla:19:24)",
+            )
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_nodes, &self.liars))
+        }
+
         /// `Broadcasts == 1..NumBroadcasts`, bracha.tla:23
         pub fn broadcasts(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_broadcasts)

@@ -33,6 +33,28 @@ mod model {
             Ok(())
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_servers: i64) -> Self {
+            Self {
+                num_servers,
+                commands: rt::placeholder(),
+                places: 1,
+                terms: 2,
+                heartbeats: false,
+                crashes: false,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            Ok(())
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_servers,))
+        }
+
         /// `Servers == 1..NumServers`, consensus.tla:20
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)

@@ -40,6 +40,29 @@ mod model {
             rt::assume(self.num_items >= 0, "ASSUME NumItems \\in Nat (dqueue.tla:12:8)")
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_consumers: i64, num_items: i64) -> Self {
+            Self { num_consumers, num_items }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_consumers >= 0,
+                "ASSUME NumConsumers \\in Nat (dqueue.tla:11:8)",
+            )?;
+            rt::assume(
+                self.num_consumers > 0,
+                "ASSUME NumConsumers > 0 (dqueue.tla:11:32)",
+            )?;
+            rt::assume(self.num_items >= 0, "ASSUME NumItems \\in Nat (dqueue.tla:12:8)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_consumers, &self.num_items))
+        }
+
         /// `Nodes == Consumers \cup {Producer}`, dqueue.tla:16
         pub fn nodes(&self) -> rt::Eval<rt::Set<i64>> {
             Ok(rt::union(&self.consumers()?, &rt::Set::<i64>::from([PRODUCER])))
@@ -94,21 +117,14 @@ mod model {
         Item,
     }
     rt::tags!(RequestKind { Ask = "ask", Empty = "empty", Item = "item" });
-
-    /// Mapping macro `Link`, dqueue.tla:25. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Link`",
-        label = "the parameter is mapped via `Link`",
-        note = "if the resource behaves like the macro, declare that with `impl Link for …`"
-    )]
-    pub trait Link: rt::MappingMacro {}
+    pub use rt::standard::ReliableLink;
 
     pub mod supplier {
         use super::*;
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `supply`, dqueue.tla:41
+            /// `supply`, dqueue.tla:29
             Supply,
             Done,
         }
@@ -118,15 +134,15 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `request`, dqueue.tla:39
+            /// `request`, dqueue.tla:27
             pub request: rt::Slot<Request>,
-            /// `next = 1`, dqueue.tla:39
+            /// `next = 1`, dqueue.tla:27
             pub next: i64,
-            /// `told = {}`, dqueue.tla:39
+            /// `told = {}`, dqueue.tla:27
             pub told: rt::Set<i64>,
         }
 
-        /// Archetype `Supplier`, dqueue.tla:38
+        /// Archetype `Supplier`, dqueue.tla:26
         pub struct Supplier {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -144,7 +160,9 @@ mod model {
             pub fn new(
                 id: i64,
                 constants: &::std::sync::Arc<Constants>,
-                parameters: SupplierParameters<impl rt::Bound<i64, Request> + Link>,
+                parameters: SupplierParameters<
+                    impl rt::Bound<i64, Request> + ReliableLink,
+                >,
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id,
@@ -159,7 +177,7 @@ mod model {
                 })
             }
 
-            /// `supply`, dqueue.tla:41
+            /// `supply`, dqueue.tla:29
             //   while (told # Consumers) {
             //     request := network[self];
             //     if (next <= NumItems) {
@@ -190,7 +208,7 @@ mod model {
             }
         }
         rt::archetype!(Supplier(request, next, told) { Supply => supply }; refs(network));
-        rt::builder!(Supplier(i64), SupplierParameters<Network> { network: Network } where Network: rt::Bound<i64, Request> + Link);
+        rt::builder!(Supplier(i64), SupplierParameters<Network> { network: Network } where Network: rt::Bound<i64, Request> + ReliableLink);
     }
     pub use supplier::{Supplier, SupplierParameters};
 
@@ -199,9 +217,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `ask`, dqueue.tla:57
+            /// `ask`, dqueue.tla:45
             Ask,
-            /// `take`, dqueue.tla:61
+            /// `take`, dqueue.tla:49
             Take,
             Done,
         }
@@ -211,13 +229,13 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `answer`, dqueue.tla:55
+            /// `answer`, dqueue.tla:43
             pub answer: rt::Slot<Request>,
-            /// `working = TRUE`, dqueue.tla:55
+            /// `working = TRUE`, dqueue.tla:43
             pub working: bool,
         }
 
-        /// Archetype `Worker`, dqueue.tla:54
+        /// Archetype `Worker`, dqueue.tla:42
         pub struct Worker {
             id: i64,
             state: State,
@@ -237,7 +255,7 @@ mod model {
                 id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: WorkerParameters<
-                    impl rt::Bound<i64, Request> + Link,
+                    impl rt::Bound<i64, Request> + ReliableLink,
                     impl rt::Bound<i64, rt::Seq<i64>> + rt::PlainVariable,
                 >,
             ) -> rt::Eval<Self> {
@@ -253,7 +271,7 @@ mod model {
                 })
             }
 
-            /// `ask`, dqueue.tla:57
+            /// `ask`, dqueue.tla:45
             //   while (working) {
             //     network[Producer] := [kind |-> Ask, from |-> self];
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -266,7 +284,7 @@ mod model {
                 }
             }
 
-            /// `take`, dqueue.tla:61
+            /// `take`, dqueue.tla:49
             //   answer := network[self];
             //   if (answer.kind = Item) {
             //     done[self] := Append(done[self], answer.number);
@@ -285,27 +303,43 @@ mod model {
             }
         }
         rt::archetype!(Worker(answer, working) { Ask => ask, Take => take }; refs(network, done));
-        rt::builder!(Worker(i64), WorkerParameters<Network, Done> { network: Network, done: Done } where Network: rt::Bound<i64, Request> + Link, Done: rt::Bound<i64, rt::Seq<i64>> + rt::PlainVariable);
+        rt::builder!(Worker(i64), WorkerParameters<Network, Done> { network: Network, done: Done } where Network: rt::Bound<i64, Request> + ReliableLink, Done: rt::Bound<i64, rt::Seq<i64>> + rt::PlainVariable);
     }
     pub use worker::{Worker, WorkerParameters};
 
-    /// An in-memory resource that runs the mapping macro `Link` over the variable `network`.
-    pub struct LinkOverNetwork {
-        variable: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
+    /// An in-memory resource that runs the mapping macro `ReliableLink` over the variable `network`.
+    pub struct ReliableLinkOverNetwork {
+        variable: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Request>>>>,
         constants: ::std::sync::Arc<Constants>,
     }
 
-    impl rt::MappingMacro for LinkOverNetwork {
+    impl rt::MappingMacro for ReliableLinkOverNetwork {
         type Index = i64;
         type Read = Request;
         type Write = Request;
         fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<Request> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            section.wait_for(!variable.is_empty())?;
-            let message = rt::head(&variable)?;
-            variable = rt::tail(&variable)?;
+            let sender = section.pick(&rt::domain(&variable))?;
+            let queue = variable.at(&sender)?.clone();
+            variable = rt::function(
+                &rt::filter(
+                    &rt::domain(&variable),
+                    |known| Ok(*known != sender || rt::len(&queue) > 1),
+                )?,
+                |other| -> rt::Eval<rt::Seq<Request>> {
+                    Ok(
+                        if *other == sender {
+                            rt::tail(&queue)?
+                        } else {
+                            variable.at(other)?.clone()
+                        },
+                    )
+                },
+            )?;
+            let result = rt::head(&queue)?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
-            Ok(message)
+            Ok(result)
         }
 
         fn write(
@@ -314,20 +348,34 @@ mod model {
             index: &i64,
             value: Request,
         ) -> rt::Step<()> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            variable = rt::append(&variable, &value);
+            variable = rt::function(
+                &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
+                |other| -> rt::Eval<rt::Seq<Request>> {
+                    Ok(
+                        if *other != process {
+                            variable.at(other)?.clone()
+                        } else if variable.get(&process).is_some() {
+                            rt::append(variable.at(other)?, &value)
+                        } else {
+                            rt::Seq::<Request>::from([value.clone()])
+                        },
+                    )
+                },
+            )?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
             Ok(())
         }
     }
-    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Seq<Request>>);
+    rt::over_variable!(ReliableLinkOverNetwork: ReliableLink, rt::Function<i64, rt::Function<i64, rt::Seq<Request>>>);
 
     /// The model's global variables, held in memory.
     #[derive(Clone)]
     pub struct Variables {
-        /// `network = [node \in Nodes |-> <<>>]`, dqueue.tla:72
-        pub network: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-        /// `done = [consumer \in Consumers |-> <<>>]`, dqueue.tla:73
+        /// `network = [node \in Nodes |-> <<>>]`, dqueue.tla:60
+        pub network: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Request>>>>,
+        /// `done = [consumer \in Consumers |-> <<>>]`, dqueue.tla:61
         pub done: rt::Shared<rt::Function<i64, rt::Seq<i64>>>,
     }
 
@@ -336,7 +384,12 @@ mod model {
         pub fn new(constants: &Constants) -> rt::Eval<Self> {
             let network = rt::function(
                 &constants.nodes()?,
-                |node| Ok(rt::Seq::<Request>::new()),
+                |node| -> rt::Eval<rt::Function<i64, rt::Seq<Request>>> {
+                    rt::convert::<
+                        rt::Seq<rt::Value>,
+                        rt::Function<i64, rt::Seq<Request>>,
+                    >(&rt::Seq::<rt::Value>::new())
+                },
             )?;
             let done = rt::function(
                 &constants.consumers()?,
@@ -356,12 +409,12 @@ mod model {
         ) -> rt::Eval<()> {
             constants.check()?;
             let parameters = SupplierParameters {
-                network: LinkOverNetwork::new(&self.network, constants),
+                network: ReliableLinkOverNetwork::new(&self.network, constants),
             };
             node.spawn_fair(Supplier::new(PRODUCER, constants, parameters)?);
             for id in (&constants.consumers()?).iter().cloned() {
                 let parameters = WorkerParameters {
-                    network: LinkOverNetwork::new(&self.network, constants),
+                    network: ReliableLinkOverNetwork::new(&self.network, constants),
                     done: rt::Indexed::new(&self.done),
                 };
                 node.spawn_fair(Worker::new(id, constants, parameters)?);
@@ -375,10 +428,153 @@ mod model {
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct VariablesSnapshot {
-        pub network: rt::Function<i64, rt::Seq<Request>>,
+        pub network: rt::Function<i64, rt::Function<i64, rt::Seq<Request>>>,
         pub done: rt::Function<i64, rt::Seq<i64>>,
     }
     rt::variables!(Variables, VariablesSnapshot { network, done });
+
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `Queue`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Replaces the standard resource of `network`, a `ReliableLink`.
+        #[must_use]
+        pub fn bind_network<
+            T: ReliableLink<Index = i64, Read = Request, Write = Request>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("network", make))
+        }
+
+        /// Replaces the storage of the plain variable `done`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_done<
+            T: rt::PlainVariable<
+                    Index: rt::wiring::OwnIndex<i64>,
+                    Read = rt::Seq<i64>,
+                    Write = rt::Seq<i64>,
+                >,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("done", make))
+        }
+
+        /// Runs `service` as a task beside each process `producer`. An error stops the node.
+        #[must_use]
+        pub fn serve_producer<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ProducerHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+
+        /// Runs `service` as a task beside each process `consumer`. An error stops the node.
+        #[must_use]
+        pub fn serve_consumer<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ConsumerHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `producer`, dqueue.tla:63
+    #[derive(Clone)]
+    pub struct ProducerHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ProducerHandle, "producer", i64);
+
+    /// A handle to a running process `consumer`, dqueue.tla:66
+    #[derive(Clone)]
+    pub struct ConsumerHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ConsumerHandle, "consumer", i64);
+
+    impl ConsumerHandle {
+        /// Returns the process's entry of the variable `done`. Fails if the program has replaced the resource.
+        pub fn done(&self) -> rt::deploy::Result<rt::deploy::Variable<rt::Seq<i64>>> {
+            self.0.handle("done")
+        }
+    }
+
+    impl rt::wiring::Wiring for Variables {
+        const NAME: &'static str = "Queue";
+        fn checked() -> Option<Constants> {
+            Some(Constants::for_production(3, 5))
+        }
+
+        fn constants(
+            source: &mut impl rt::wiring::ConstantSource,
+            base: Option<&Constants>,
+        ) -> rt::deploy::Result<Constants> {
+            Ok(
+                Constants::for_production(
+                    source.value("NumConsumers", base.map(|base| &base.num_consumers))?,
+                    source.value("NumItems", base.map(|base| &base.num_items))?,
+                ),
+            )
+        }
+
+        fn identify(constants: &Constants) -> rt::Eval<rt::Identity> {
+            constants.check_production().map(|()| constants.production_identity())
+        }
+
+        fn wire(
+            &self,
+            constants: &::std::sync::Arc<Constants>,
+            node: &mut rt::wiring::NodeWiring<'_>,
+        ) -> rt::deploy::Result<()> {
+            let id: i64 = PRODUCER;
+            if let Some(mut process) = node.process("producer", &id) {
+                let parameters = SupplierParameters {
+                    network: process
+                        .parameter("network")
+                        .over("network")
+                        .at(&id)
+                        .link::<
+                            i64,
+                            Request,
+                        >(rt::wiring::Delivery::Reliable, &self.network)?,
+                };
+                process.spawn(Supplier::new(id, constants, parameters)?);
+            }
+            for id in (&constants.consumers()?).iter().cloned() {
+                if let Some(mut process) = node.process("consumer", &id) {
+                    let parameters = WorkerParameters {
+                        network: process
+                            .parameter("network")
+                            .over("network")
+                            .at(&id)
+                            .link::<
+                                i64,
+                                Request,
+                            >(rt::wiring::Delivery::Reliable, &self.network)?,
+                        done: process
+                            .parameter("done")
+                            .over("done")
+                            .at(&id)
+                            .written()
+                            .entries::<rt::Seq<i64>, _>(&self.done, 1)?,
+                    };
+                    process.spawn(Worker::new(id, constants, parameters)?);
+                }
+            }
+            Ok(())
+        }
+    }
 }
 
 #[allow(unused_imports)]

@@ -42,6 +42,31 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_replicas: i64) -> Self {
+            Self {
+                num_replicas,
+                elements: rt::Set::from([
+                    rt::Str::literal("one"),
+                    rt::Str::literal("two"),
+                ]),
+                additions: 1,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_replicas > 0,
+                "ASSUME NumReplicas > 0 (growset.tla:18:8)",
+            )
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_replicas,))
+        }
+
         /// `Replicas == 1..NumReplicas`, growset.tla:20
         pub fn replicas(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_replicas)

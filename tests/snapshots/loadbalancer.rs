@@ -54,6 +54,37 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_servers: i64, num_clients: i64, tries: i64) -> Self {
+            Self {
+                num_servers,
+                num_clients,
+                tries,
+                wishes: 1,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_servers > 0,
+                "ASSUME NumServers > 0 (loadbalancer.tla:21:8)",
+            )?;
+            rt::assume(
+                self.num_clients > 0,
+                "ASSUME NumClients > 0 (loadbalancer.tla:21:26)",
+            )?;
+            rt::assume(self.tries > 0, "ASSUME Tries > 0 (loadbalancer.tla:21:44)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(
+                MODEL_HASH,
+                &(&self.num_servers, &self.num_clients, &self.tries),
+            )
+        }
+
         /// `Servers == 1..NumServers`, loadbalancer.tla:24
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)

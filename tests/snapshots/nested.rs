@@ -36,6 +36,25 @@ mod model {
             rt::assume(self.num_desks > 0, "ASSUME NumDesks > 0 (nested.tla:17:8)")
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_desks: i64) -> Self {
+            Self {
+                num_desks,
+                names: rt::Set::from([rt::Str::literal("ann"), rt::Str::literal("bob")]),
+                visits: 3,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_desks > 0, "ASSUME NumDesks > 0 (nested.tla:17:8)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_desks,))
+        }
+
         /// `Desks == 1..NumDesks`, nested.tla:19
         pub fn desks(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_desks)

@@ -51,6 +51,28 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_clients: i64) -> Self {
+            Self {
+                num_clients,
+                together: 2,
+                keys: rt::Set::from([rt::Str::literal("key")]),
+                commands: 3,
+                doubts: 1,
+                delays: 1,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_clients > 0, "ASSUME NumClients > 0 (pbkv.tla:23:8)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_clients,))
+        }
+
         /// `Servers == {1, 2}`, pbkv.tla:26
         pub fn servers(&self) -> rt::Set<i64> {
             rt::Set::<i64>::from([1, 2])

@@ -7,23 +7,23 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x325c_c2ee_9b0c_43fa);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x890d_560f_40e8_1888);
 
-    /// `Front == 0`, proxy.tla:23
+    /// `Front == 0`, proxy.tla:21
     pub const FRONT: i64 = 0;
 
-    /// `Back == 1`, proxy.tla:24
+    /// `Back == 1`, proxy.tla:22
     pub const BACK: i64 = 1;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Constants {
-        /// `NumBackends`, proxy.tla:17
+        /// `NumBackends`, proxy.tla:15
         pub num_backends: i64,
-        /// `NumClients`, proxy.tla:17
+        /// `NumClients`, proxy.tla:15
         pub num_clients: i64,
-        /// `Rounds`, proxy.tla:17
+        /// `Rounds`, proxy.tla:15
         pub rounds: i64,
     }
 
@@ -41,15 +41,49 @@ mod model {
         pub fn check(&self) -> rt::Eval<()> {
             rt::assume(
                 self.num_backends >= 0 && self.num_backends > 0,
-                "ASSUME NumBackends \\in Nat /\\ NumBackends > 0 (proxy.tla:19:8)",
+                "ASSUME NumBackends \\in Nat /\\ NumBackends > 0 (proxy.tla:17:8)",
             )?;
             rt::assume(
                 self.num_clients >= 0 && self.rounds >= 0,
-                "ASSUME NumClients \\in Nat /\\ Rounds \\in Nat (proxy.tla:20:8)",
+                "ASSUME NumClients \\in Nat /\\ Rounds \\in Nat (proxy.tla:18:8)",
             )
         }
 
-        /// `Inboxes == {Front, Back} \cup Backends \cup Clients`, proxy.tla:27
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_backends: i64, num_clients: i64, rounds: i64) -> Self {
+            Self {
+                num_backends,
+                num_clients,
+                rounds,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_backends >= 0,
+                "ASSUME NumBackends \\in Nat (proxy.tla:17:8)",
+            )?;
+            rt::assume(
+                self.num_backends > 0,
+                "ASSUME NumBackends > 0 (proxy.tla:17:31)",
+            )?;
+            rt::assume(
+                self.num_clients >= 0,
+                "ASSUME NumClients \\in Nat (proxy.tla:18:8)",
+            )?;
+            rt::assume(self.rounds >= 0, "ASSUME Rounds \\in Nat (proxy.tla:18:30)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(
+                MODEL_HASH,
+                &(&self.num_backends, &self.num_clients, &self.rounds),
+            )
+        }
+
+        /// `Inboxes == {Front, Back} \cup Backends \cup Clients`, proxy.tla:25
         pub fn inboxes(&self) -> rt::Eval<rt::Set<i64>> {
             Ok(
                 rt::union(
@@ -59,12 +93,12 @@ mod model {
             )
         }
 
-        /// `Backends == 2..(1 + NumBackends)`, proxy.tla:25
+        /// `Backends == 2..(1 + NumBackends)`, proxy.tla:23
         pub fn backends(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(2, rt::add(1, self.num_backends)?)
         }
 
-        /// `Clients == (2 + NumBackends)..(1 + NumBackends + NumClients)`, proxy.tla:26
+        /// `Clients == (2 + NumBackends)..(1 + NumBackends + NumClients)`, proxy.tla:24
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(
                 rt::add(2, self.num_backends)?,
@@ -73,6 +107,18 @@ mod model {
         }
     }
     rt::identity!(Constants);
+
+    /// A record `[by, id, ok]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Told {
+        #[serde(deserialize_with = "rt::field_of::<Told, _, _>")]
+        pub by: i64,
+        pub id: i64,
+        pub ok: bool,
+    }
+    rt::record!(Told { by = "by", id = "id", ok = "ok" });
 
     /// A record with several possible sets of fields.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
@@ -102,53 +148,21 @@ mod model {
         Message { Ok { by = "by", id = "id", ok = "ok" }, To { by = "by", id = "id", to =
         "to" }, From { from = "from", id = "id" } }
     );
-
-    /// A record `[by, id, ok]`.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    #[derive(rt::Serialize, rt::Deserialize)]
-    #[serde(crate = "rt::serde")]
-    pub struct ToldRecord {
-        #[serde(deserialize_with = "rt::field_of::<ToldRecord, _, _>")]
-        pub by: i64,
-        pub id: i64,
-        pub ok: bool,
-    }
-    rt::record!(ToldRecord { by = "by", id = "id", ok = "ok" });
-
-    /// Mapping macro `Link`, proxy.tla:31. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Link`",
-        label = "the parameter is mapped via `Link`",
-        note = "if the resource behaves like the macro, declare that with `impl Link for …`"
-    )]
-    pub trait Link: rt::MappingMacro {}
-
-    /// Mapping macro `Detector`, proxy.tla:45. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Detector`",
-        label = "the parameter is mapped via `Detector`",
-        note = "if the resource behaves like the macro, declare that with `impl Detector for …`"
-    )]
-    pub trait Detector: rt::MappingMacro {}
-
-    /// Mapping macro `Told`, proxy.tla:59. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Told`",
-        label = "the parameter is mapped via `Told`",
-        note = "if the resource behaves like the macro, declare that with `impl Told for …`"
-    )]
-    pub trait Told: rt::MappingMacro {}
+    pub use rt::standard::ReliableLink;
+    pub use rt::standard::FailureDetector;
+    pub use rt::standard::Crash;
+    pub use rt::standard::Replies;
 
     pub mod relay {
         use super::*;
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `accept`, proxy.tla:71
+            /// `accept`, proxy.tla:34
             Accept,
-            /// `forward`, proxy.tla:76
+            /// `forward`, proxy.tla:39
             Forward,
-            /// `relay`, proxy.tla:88
+            /// `relay`, proxy.tla:51
             Relay,
             Done,
         }
@@ -158,17 +172,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `request`, proxy.tla:69
+            /// `request`, proxy.tla:32
             pub request: rt::Slot<Message>,
-            /// `message`, proxy.tla:69
+            /// `message`, proxy.tla:32
             pub message: rt::Slot<Message>,
-            /// `backend = 0`, proxy.tla:69
+            /// `backend = 0`, proxy.tla:32
             pub backend: i64,
-            /// `tried = {}`, proxy.tla:69
+            /// `tried = {}`, proxy.tla:32
             pub tried: rt::Set<i64>,
         }
 
-        /// Archetype `Relay`, proxy.tla:68
+        /// Archetype `Relay`, proxy.tla:31
         pub struct Relay {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -189,8 +203,8 @@ mod model {
                 process_id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: RelayParameters<
-                    impl rt::Bound<i64, Message> + Link,
-                    impl rt::Bound<i64, bool> + Detector,
+                    impl rt::Bound<i64, Message> + ReliableLink,
+                    impl rt::Bound<i64, bool> + FailureDetector,
                 >,
             ) -> rt::Eval<Self> {
                 Ok(Self {
@@ -208,7 +222,7 @@ mod model {
                 })
             }
 
-            /// `accept`, proxy.tla:71
+            /// `accept`, proxy.tla:34
             //   while (TRUE) {
             //     request := network[Front];
             //     tried := {};
@@ -219,7 +233,7 @@ mod model {
                 Ok(Label::Forward)
             }
 
-            /// `forward`, proxy.tla:76
+            /// `forward`, proxy.tla:39
             //   if (tried = Backends) {
             //     network[request.from] := [ok |-> FALSE, id |-> request.id, by |-> self];
             //     goto accept;
@@ -257,7 +271,7 @@ mod model {
                 }
             }
 
-            /// `relay`, proxy.tla:88
+            /// `relay`, proxy.tla:51
             //   either {
             //     message := network[Back];
             //     if (message.by = backend /\ message.to = request.from /\ message.id = request.id) {
@@ -303,7 +317,7 @@ mod model {
             Relay(request, message, backend, tried) { Accept => accept, Forward =>
             forward, Relay => relay }; refs(network, suspected)
         );
-        rt::builder!(Relay(i64), RelayParameters<Network, Suspected> { network: Network, suspected: Suspected } where Network: rt::Bound<i64, Message> + Link, Suspected: rt::Bound<i64, bool> + Detector);
+        rt::builder!(Relay(i64), RelayParameters<Network, Suspected> { network: Network, suspected: Suspected } where Network: rt::Bound<i64, Message> + ReliableLink, Suspected: rt::Bound<i64, bool> + FailureDetector);
     }
     pub use relay::{Relay, RelayParameters};
 
@@ -312,9 +326,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `receive`, proxy.tla:107
+            /// `receive`, proxy.tla:70
             Receive,
-            /// `answer`, proxy.tla:112
+            /// `answer`, proxy.tla:79
             Answer,
             Done,
         }
@@ -324,11 +338,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `work`, proxy.tla:105
+            /// `work`, proxy.tla:68
             pub work: rt::Slot<Message>,
         }
 
-        /// Archetype `Backend`, proxy.tla:104
+        /// Archetype `Backend`, proxy.tla:67
         pub struct Backend {
             id: i64,
             state: State,
@@ -348,8 +362,8 @@ mod model {
                 process_id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: BackendParameters<
-                    impl rt::Bound<i64, Message> + Link,
-                    impl rt::Bound<i64, bool> + rt::PlainVariable,
+                    impl rt::Bound<i64, Message> + ReliableLink,
+                    impl rt::Bound<i64, bool> + Crash,
                 >,
             ) -> rt::Eval<Self> {
                 Ok(Self {
@@ -363,36 +377,54 @@ mod model {
                 })
             }
 
-            /// `receive`, proxy.tla:107
+            /// `receive`, proxy.tla:70
             //   while (TRUE) {
-            //     await ~crashed[self];
-            //     work := network[self];
+            //     either {
+            //       work := network[self];
+            //     } or {
+            //       await crashed[self];
             fn receive(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                let crashed_read = self.crashed.read(section, &self.id)?;
-                section.wait_for(!crashed_read)?;
-                let network_read = self.network.read(section, &self.id)?;
-                self.state.work = rt::Slot::Value(network_read);
-                Ok(Label::Answer)
+                match section.either(2) {
+                    0 => {
+                        let network_read = self.network.read(section, &self.id)?;
+                        self.state.work = rt::Slot::Value(network_read);
+                        Ok(Label::Answer)
+                    }
+                    _ => {
+                        let crashed_read = self.crashed.read(section, &self.id)?;
+                        section.wait_for(crashed_read)?;
+                        Ok(Label::Done)
+                    }
+                }
             }
 
-            /// `answer`, proxy.tla:112
-            //   await ~crashed[self];
-            //   network[Back] := [id |-> work.id, to |-> work.from, by |-> self];
+            /// `answer`, proxy.tla:79
+            //   either {
+            //     network[Back] := [id |-> work.id, to |-> work.from, by |-> self];
+            //   } or {
+            //     await crashed[self];
             fn answer(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let work = self.state.work.get()?;
-                let crashed_read = self.crashed.read(section, &self.id)?;
-                section.wait_for(!crashed_read)?;
-                let value = Message::To {
-                    id: *work.id(),
-                    to: *work.from()?,
-                    by: self.id,
-                };
-                self.network.write(section, &BACK, value)?;
-                Ok(Label::Receive)
+                match section.either(2) {
+                    0 => {
+                        let value = Message::To {
+                            id: *work.id(),
+                            to: *work.from()?,
+                            by: self.id,
+                        };
+                        self.network.write(section, &BACK, value)?;
+                        Ok(Label::Receive)
+                    }
+                    _ => {
+                        let crashed_read = self.crashed.read(section, &self.id)?;
+                        section.wait_for(crashed_read)?;
+                        Ok(Label::Done)
+                    }
+                }
             }
         }
         rt::archetype!(Backend(work) { Receive => receive, Answer => answer }; refs(network, crashed));
-        rt::builder!(Backend(i64), BackendParameters<Network, Crashed> { network: Network, crashed: Crashed } where Network: rt::Bound<i64, Message> + Link, Crashed: rt::Bound<i64, bool> + rt::PlainVariable);
+        rt::builder!(Backend(i64), BackendParameters<Network, Crashed> { network: Network, crashed: Crashed } where Network: rt::Bound<i64, Message> + ReliableLink, Crashed: rt::Bound<i64, bool> + Crash);
     }
     pub use backend::{Backend, BackendParameters};
 
@@ -401,9 +433,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `request`, proxy.tla:121
+            /// `request`, proxy.tla:92
             Request,
-            /// `response`, proxy.tla:126
+            /// `response`, proxy.tla:97
             Response,
             Done,
         }
@@ -413,20 +445,20 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `rounds`, proxy.tla:118
+            /// `rounds`, proxy.tla:89
             pub rounds: i64,
-            /// `reply`, proxy.tla:119
+            /// `reply`, proxy.tla:90
             pub reply: rt::Slot<Message>,
-            /// `id = 0`, proxy.tla:119
+            /// `id = 0`, proxy.tla:90
             pub id: i64,
         }
 
-        /// Archetype `Client`, proxy.tla:118
+        /// Archetype `Client`, proxy.tla:89
         pub struct Client {
             id: i64,
             state: State,
             network: rt::Resource<i64, Message>,
-            told: rt::Resource<(), ToldRecord>,
+            told: rt::Resource<(), Told>,
         }
 
         /// The resources and values that `Client::new` takes.
@@ -442,8 +474,8 @@ mod model {
                 process_id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: ClientParameters<
-                    impl rt::Bound<i64, Message> + Link,
-                    impl rt::Bound<(), ToldRecord> + Told,
+                    impl rt::Bound<i64, Message> + ReliableLink,
+                    impl rt::Bound<(), Told> + Replies,
                 >,
             ) -> rt::Eval<Self> {
                 let rounds = parameters.rounds;
@@ -460,7 +492,7 @@ mod model {
                 })
             }
 
-            /// `request`, proxy.tla:121
+            /// `request`, proxy.tla:92
             //   while (id < rounds) {
             //     id := id + 1;
             //     network[Front] := [id |-> id, from |-> self];
@@ -478,7 +510,7 @@ mod model {
                 }
             }
 
-            /// `response`, proxy.tla:126
+            /// `response`, proxy.tla:97
             //   reply := network[self];
             //   assert reply.id = id;
             //   told := [id |-> id, ok |-> reply.ok, by |-> reply.by];
@@ -489,9 +521,9 @@ mod model {
                     .assert(
                         *reply.id() == self.state.id,
                         "reply.id = id",
-                        "proxy.tla:128:18",
+                        "proxy.tla:99:18",
                     )?;
-                let value = ToldRecord {
+                let value = Told {
                     id: self.state.id,
                     ok: *reply.ok()?,
                     by: *reply.by()?,
@@ -501,90 +533,43 @@ mod model {
             }
         }
         rt::archetype!(Client(rounds, reply, id) { Request => request, Response => response }; refs(network, told));
-        rt::builder!(Client(i64), ClientParameters<Network, ToldResource> { network: Network, told: ToldResource, rounds: i64 } where Network: rt::Bound<i64, Message> + Link, ToldResource: rt::Bound<(), ToldRecord> + Told);
+        rt::builder!(Client(i64), ClientParameters<Network, ToldResource> { network: Network, told: ToldResource, rounds: i64 } where Network: rt::Bound<i64, Message> + ReliableLink, ToldResource: rt::Bound<(), Told> + Replies);
     }
     pub use client::{Client, ClientParameters};
 
-    pub mod fate {
-        use super::*;
-        /// The program counter: the label of the next critical section to run.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub enum Label {
-            /// `crash`, proxy.tla:152
-            Crash,
-            Done,
-        }
-
-        /// The local state of a process: its current label and its variables.
-        #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
-        #[serde(crate = "rt::serde")]
-        pub struct State {
-            pub label: Label,
-        }
-
-        /// Archetype `fate`, proxy.tla:150
-        pub struct Fate {
-            id: i64,
-            state: State,
-            crashed: rt::Resource<(), rt::Function<i64, bool>>,
-        }
-
-        /// The resources and values that `Fate::new` takes.
-        pub struct FateParameters<Crashed> {
-            pub crashed: Crashed,
-        }
-
-        impl Fate {
-            /// Creates the process `id`. Fails if the initial value of a variable cannot be evaluated.
-            pub fn new(
-                process_id: i64,
-                constants: &::std::sync::Arc<Constants>,
-                parameters: FateParameters<
-                    impl rt::Bound<(), rt::Function<i64, bool>> + rt::PlainVariable,
-                >,
-            ) -> rt::Eval<Self> {
-                Ok(Self {
-                    id: process_id,
-                    state: State { label: Label::Crash },
-                    crashed: rt::Resource::of("crashed", parameters.crashed),
-                })
-            }
-
-            /// `crash`, proxy.tla:152
-            //   crashed[-self] := TRUE;
-            fn crash(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                let crashed_read = self.crashed.read(section, &())?;
-                let value = {
-                    let mut changed = crashed_read.clone();
-                    *changed.at_mut(&rt::negate(self.id)?)? = true;
-                    changed
-                };
-                self.crashed.write(section, &(), value)?;
-                Ok(Label::Done)
-            }
-        }
-        rt::archetype!(Fate = "fate" { Crash => crash }; refs(crashed));
-        rt::builder!(Fate(i64), FateParameters<Crashed> { crashed: Crashed } where Crashed: rt::Bound<(), rt::Function<i64, bool>> + rt::PlainVariable);
-    }
-    pub use fate::{Fate, FateParameters};
-
-    /// An in-memory resource that runs the mapping macro `Link` over the variable `network`.
-    pub struct LinkOverNetwork {
-        variable: rt::Shared<rt::Function<i64, rt::Seq<Message>>>,
+    /// An in-memory resource that runs the mapping macro `ReliableLink` over the variable `network`.
+    pub struct ReliableLinkOverNetwork {
+        variable: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>>,
         constants: ::std::sync::Arc<Constants>,
     }
 
-    impl rt::MappingMacro for LinkOverNetwork {
+    impl rt::MappingMacro for ReliableLinkOverNetwork {
         type Index = i64;
         type Read = Message;
         type Write = Message;
         fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<Message> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            section.wait_for(rt::len(&variable) > 0)?;
-            let message = rt::head(&variable)?;
-            variable = rt::tail(&variable)?;
+            let sender = section.pick(&rt::domain(&variable))?;
+            let queue = variable.at(&sender)?.clone();
+            variable = rt::function(
+                &rt::filter(
+                    &rt::domain(&variable),
+                    |known| Ok(*known != sender || rt::len(&queue) > 1),
+                )?,
+                |other| -> rt::Eval<rt::Seq<Message>> {
+                    Ok(
+                        if *other == sender {
+                            rt::tail(&queue)?
+                        } else {
+                            variable.at(other)?.clone()
+                        },
+                    )
+                },
+            )?;
+            let result = rt::head(&queue)?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
-            Ok(message)
+            Ok(result)
         }
 
         fn write(
@@ -593,37 +578,53 @@ mod model {
             index: &i64,
             value: Message,
         ) -> rt::Step<()> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            variable = rt::append(&variable, &value);
+            variable = rt::function(
+                &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
+                |other| -> rt::Eval<rt::Seq<Message>> {
+                    Ok(
+                        if *other != process {
+                            variable.at(other)?.clone()
+                        } else if variable.get(&process).is_some() {
+                            rt::append(variable.at(other)?, &value)
+                        } else {
+                            rt::Seq::<Message>::from([value.clone()])
+                        },
+                    )
+                },
+            )?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
             Ok(())
         }
     }
-    rt::over_variable!(LinkOverNetwork: Link, rt::Function<i64, rt::Seq<Message>>);
+    rt::over_variable!(ReliableLinkOverNetwork: ReliableLink, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
-    /// An in-memory resource that runs the mapping macro `Detector` over the variable `crashed`.
-    pub struct DetectorOverCrashed {
+    /// An in-memory resource that runs the mapping macro `FailureDetector` over the variable `crashed`.
+    pub struct FailureDetectorOverCrashed {
         variable: rt::Shared<rt::Function<i64, bool>>,
         constants: ::std::sync::Arc<Constants>,
+        global_mistakes: rt::Shared<i64>,
     }
 
-    impl rt::MappingMacro for DetectorOverCrashed {
+    impl rt::MappingMacro for FailureDetectorOverCrashed {
         type Index = i64;
         type Read = bool;
         type Write = bool;
         fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<bool> {
             let variable = self.variable.view(section)?.at(index)?.clone();
             let mut result = None;
-            if variable {
-                result = Some(true);
-            } else {
-                match section.either(2) {
-                    0 => {
-                        result = Some(true);
-                    }
-                    _ => {
-                        result = Some(false);
-                    }
+            match section.either(2) {
+                0 => {
+                    result = Some(variable);
+                }
+                _ => {
+                    let mistakes_read = self.global_mistakes.view(section)?.clone();
+                    section.wait_for(mistakes_read > 0)?;
+                    let mistakes_read_2 = self.global_mistakes.view(section)?.clone();
+                    let new = rt::subtract(mistakes_read_2, 1)?;
+                    *self.global_mistakes.get_mut(section) = new;
+                    result = Some(!variable);
                 }
             }
             result.ok_or(rt::Abort::Retry)
@@ -636,27 +637,108 @@ mod model {
             value: bool,
         ) -> rt::Step<()> {
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            section.assert(false, "FALSE", "proxy.tla:54:14")?;
+            section.assert(false, "FailureDetector(ref mistakes)", "proxy.tla:114:28")?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
             Ok(())
         }
     }
-    rt::over_variable!(DetectorOverCrashed: Detector, rt::Function<i64, bool>);
 
-    /// An in-memory resource that runs the mapping macro `Told` over the variable `log`.
-    pub struct ToldOverLog {
-        variable: rt::Shared<rt::Seq<rt::Value>>,
+    impl FailureDetectorOverCrashed {
+        /// Creates a resource that runs the mapping macro on the in-memory `variable`. The last parameters are
+        /// the global variables that the macro's arguments use, in the order of their declarations.
+        pub fn new(
+            variable: &rt::Shared<rt::Function<i64, bool>>,
+            constants: &::std::sync::Arc<Constants>,
+            global_mistakes: &rt::Shared<i64>,
+        ) -> Self {
+            Self {
+                variable: variable.clone(),
+                constants: constants.clone(),
+                global_mistakes: global_mistakes.clone(),
+            }
+        }
+    }
+
+    impl FailureDetector for FailureDetectorOverCrashed {}
+
+    /// An in-memory resource that runs the mapping macro `Crash` over the variable `crashed`.
+    pub struct CrashOverCrashed {
+        variable: rt::Shared<rt::Function<i64, bool>>,
+        constants: ::std::sync::Arc<Constants>,
+        global_crashes: rt::Shared<i64>,
+    }
+
+    impl rt::MappingMacro for CrashOverCrashed {
+        type Index = i64;
+        type Read = bool;
+        type Write = bool;
+        fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<bool> {
+            let mut variable = self.variable.view(section)?.at(index)?.clone();
+            let mut result = None;
+            match section.either(2) {
+                0 => {
+                    result = Some(false);
+                }
+                _ => {
+                    let crashes_read = self.global_crashes.view(section)?.clone();
+                    section.wait_for(crashes_read > 0)?;
+                    let crashes_read_2 = self.global_crashes.view(section)?.clone();
+                    let new = rt::subtract(crashes_read_2, 1)?;
+                    *self.global_crashes.get_mut(section) = new;
+                    variable = true;
+                    result = Some(true);
+                }
+            }
+            *self.variable.get_mut(section).at_mut(index)? = variable;
+            result.ok_or(rt::Abort::Retry)
+        }
+
+        fn write(
+            &mut self,
+            section: &mut rt::Section,
+            index: &i64,
+            value: bool,
+        ) -> rt::Step<()> {
+            let mut variable = self.variable.view(section)?.at(index)?.clone();
+            section.assert(!value, "Crash(ref crashes)", "proxy.tla:118:28")?;
+            variable = false;
+            *self.variable.get_mut(section).at_mut(index)? = variable;
+            Ok(())
+        }
+    }
+
+    impl CrashOverCrashed {
+        /// Creates a resource that runs the mapping macro on the in-memory `variable`. The last parameters are
+        /// the global variables that the macro's arguments use, in the order of their declarations.
+        pub fn new(
+            variable: &rt::Shared<rt::Function<i64, bool>>,
+            constants: &::std::sync::Arc<Constants>,
+            global_crashes: &rt::Shared<i64>,
+        ) -> Self {
+            Self {
+                variable: variable.clone(),
+                constants: constants.clone(),
+                global_crashes: global_crashes.clone(),
+            }
+        }
+    }
+
+    impl Crash for CrashOverCrashed {}
+
+    /// An in-memory resource that runs the mapping macro `Replies` over the variable `told`.
+    pub struct RepliesOverTold {
+        variable: rt::Shared<rt::Set<Told>>,
         constants: ::std::sync::Arc<Constants>,
     }
 
-    impl rt::MappingMacro for ToldOverLog {
+    impl rt::MappingMacro for RepliesOverTold {
         type Index = ();
-        type Read = ToldRecord;
-        type Write = ToldRecord;
-        fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<ToldRecord> {
+        type Read = Told;
+        type Write = Told;
+        fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Told> {
             let variable = self.variable.view(section)?.clone();
             let mut result = None;
-            section.assert(false, "FALSE", "proxy.tla:61:14")?;
+            section.assert(false, "Replies", "proxy.tla:122:22")?;
             result.ok_or(rt::Abort::Retry)
         }
 
@@ -664,24 +746,29 @@ mod model {
             &mut self,
             section: &mut rt::Section,
             (): &(),
-            value: ToldRecord,
+            value: Told,
         ) -> rt::Step<()> {
             let mut variable = self.variable.view(section)?.clone();
+            variable = rt::union(&variable, &rt::Set::<Told>::from([value.clone()]));
             *self.variable.get_mut(section) = variable;
             Ok(())
         }
     }
-    rt::over_variable!(ToldOverLog: Told, rt::Seq<rt::Value>);
+    rt::over_variable!(RepliesOverTold: Replies, rt::Set<Told>);
 
     /// The model's global variables, held in memory.
     #[derive(Clone)]
     pub struct Variables {
-        /// `network = [node \in Inboxes |-> <<>>]`, proxy.tla:134
-        pub network: rt::Shared<rt::Function<i64, rt::Seq<Message>>>,
-        /// `crashed = [backend \in Backends |-> FALSE]`, proxy.tla:135
+        /// `network = [node \in Inboxes |-> <<>>]`, proxy.tla:105
+        pub network: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>>,
+        /// `crashed = [backend \in Backends |-> FALSE]`, proxy.tla:106
         pub crashed: rt::Shared<rt::Function<i64, bool>>,
-        /// `log = <<>>`, proxy.tla:136
-        pub log: rt::Shared<rt::Seq<rt::Value>>,
+        /// `told = {}`, proxy.tla:107
+        pub told: rt::Shared<rt::Set<Told>>,
+        /// `crashes = NumBackends`, proxy.tla:109
+        pub crashes: rt::Shared<i64>,
+        /// `mistakes = NumBackends * NumClients * Rounds`, proxy.tla:110
+        pub mistakes: rt::Shared<i64>,
     }
 
     impl Variables {
@@ -689,14 +776,26 @@ mod model {
         pub fn new(constants: &Constants) -> rt::Eval<Self> {
             let network = rt::function(
                 &constants.inboxes()?,
-                |node| Ok(rt::Seq::<Message>::new()),
+                |node| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                    rt::convert::<
+                        rt::Seq<rt::Value>,
+                        rt::Function<i64, rt::Seq<Message>>,
+                    >(&rt::Seq::<rt::Value>::new())
+                },
             )?;
             let crashed = rt::function(&constants.backends()?, |backend| Ok(false))?;
-            let log = rt::Seq::<rt::Value>::new();
+            let told = rt::Set::<Told>::new();
+            let crashes = constants.num_backends;
+            let mistakes = rt::multiply(
+                rt::multiply(constants.num_backends, constants.num_clients)?,
+                constants.rounds,
+            )?;
             Ok(Self {
                 network: rt::Shared::new(network),
                 crashed: rt::Shared::new(crashed),
-                log: rt::Shared::new(log),
+                told: rt::Shared::new(told),
+                crashes: rt::Shared::new(crashes),
+                mistakes: rt::Shared::new(mistakes),
             })
         }
 
@@ -708,36 +807,32 @@ mod model {
         ) -> rt::Eval<()> {
             constants.check()?;
             let parameters = RelayParameters {
-                network: LinkOverNetwork::new(&self.network, constants),
-                suspected: DetectorOverCrashed::new(&self.crashed, constants),
+                network: ReliableLinkOverNetwork::new(&self.network, constants),
+                suspected: FailureDetectorOverCrashed::new(
+                    &self.crashed,
+                    constants,
+                    &self.mistakes,
+                ),
             };
             node.spawn_fair(Relay::new(FRONT, constants, parameters)?);
             for process_id in (&constants.backends()?).iter().cloned() {
                 let parameters = BackendParameters {
-                    network: LinkOverNetwork::new(&self.network, constants),
-                    crashed: rt::Indexed::new(&self.crashed),
+                    network: ReliableLinkOverNetwork::new(&self.network, constants),
+                    crashed: CrashOverCrashed::new(
+                        &self.crashed,
+                        constants,
+                        &self.crashes,
+                    ),
                 };
                 node.spawn_fair(Backend::new(process_id, constants, parameters)?);
             }
             for process_id in (&constants.clients()?).iter().cloned() {
                 let parameters = ClientParameters {
-                    network: LinkOverNetwork::new(&self.network, constants),
-                    told: ToldOverLog::new(&self.log, constants),
+                    network: ReliableLinkOverNetwork::new(&self.network, constants),
+                    told: RepliesOverTold::new(&self.told, constants),
                     rounds: constants.rounds,
                 };
                 node.spawn_fair(Client::new(process_id, constants, parameters)?);
-            }
-            for process_id in (&rt::map(
-                &constants.backends()?,
-                |backend| -> rt::Eval<i64> { rt::negate(*backend) },
-            )?)
-                .iter()
-                .cloned()
-            {
-                let parameters = FateParameters {
-                    crashed: self.crashed.clone(),
-                };
-                node.spawn(Fate::new(process_id, constants, parameters)?);
             }
             Ok(())
         }
@@ -748,11 +843,214 @@ mod model {
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct VariablesSnapshot {
-        pub network: rt::Function<i64, rt::Seq<Message>>,
+        pub network: rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
         pub crashed: rt::Function<i64, bool>,
-        pub log: rt::Seq<rt::Value>,
+        pub told: rt::Set<Told>,
+        pub crashes: i64,
+        pub mistakes: i64,
     }
-    rt::variables!(Variables, VariablesSnapshot { network, crashed, log });
+    rt::variables!(
+        Variables, VariablesSnapshot { network, crashed, told, crashes, mistakes }
+    );
+
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `Proxy`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Replaces the standard resource of `network`, a `ReliableLink`.
+        #[must_use]
+        pub fn bind_network<
+            T: ReliableLink<Index = i64, Read = Message, Write = Message>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("network", make))
+        }
+
+        /// Replaces the standard resource of `suspected`, a `FailureDetector`.
+        #[must_use]
+        pub fn bind_suspected<
+            T: FailureDetector<Index = i64, Read = bool, Write = bool>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("suspected", make))
+        }
+
+        /// Replaces the standard resource of `crashed`, a `Crash`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_crashed<
+            T: Crash<Index: rt::wiring::OwnIndex<i64>, Read = bool, Write = bool>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("crashed", make))
+        }
+
+        /// Replaces the standard resource of `told`, a `Replies`.
+        #[must_use]
+        pub fn bind_told<T: Replies<Index = (), Read = Told, Write = Told>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("told", make))
+        }
+
+        /// Runs `service` as a task beside each process `proxy`. An error stops the node.
+        #[must_use]
+        pub fn serve_proxy<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ProxyHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+
+        /// Runs `service` as a task beside each process `server`. An error stops the node.
+        #[must_use]
+        pub fn serve_server<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ServerHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+
+        /// Runs `service` as a task beside each process `client`. An error stops the node.
+        #[must_use]
+        pub fn serve_client<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(ClientHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `proxy`, proxy.tla:112
+    #[derive(Clone)]
+    pub struct ProxyHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ProxyHandle, "proxy", i64);
+
+    /// A handle to a running process `server`, proxy.tla:116
+    #[derive(Clone)]
+    pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ServerHandle, "server", i64);
+
+    /// A handle to a running process `client`, proxy.tla:120
+    #[derive(Clone)]
+    pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(ClientHandle, "client", i64);
+
+    impl ClientHandle {
+        /// Returns the receiver of `told`. Fails if the program has replaced the resource.
+        pub fn told(&self) -> rt::deploy::Result<rt::wiring::OutputReceiver<Told>> {
+            self.0.handle("told")
+        }
+    }
+
+    impl rt::wiring::Wiring for Variables {
+        const NAME: &'static str = "Proxy";
+        fn checked() -> Option<Constants> {
+            Some(Constants::for_production(2, 1, 1))
+        }
+
+        fn constants(
+            source: &mut impl rt::wiring::ConstantSource,
+            base: Option<&Constants>,
+        ) -> rt::deploy::Result<Constants> {
+            Ok(
+                Constants::for_production(
+                    source.value("NumBackends", base.map(|base| &base.num_backends))?,
+                    source.value("NumClients", base.map(|base| &base.num_clients))?,
+                    source.value("Rounds", base.map(|base| &base.rounds))?,
+                ),
+            )
+        }
+
+        fn identify(constants: &Constants) -> rt::Eval<rt::Identity> {
+            constants.check_production().map(|()| constants.production_identity())
+        }
+
+        fn wire(
+            &self,
+            constants: &::std::sync::Arc<Constants>,
+            node: &mut rt::wiring::NodeWiring<'_>,
+        ) -> rt::deploy::Result<()> {
+            let process_id: i64 = FRONT;
+            if let Some(mut process) = node.process("proxy", &process_id) {
+                let parameters = RelayParameters {
+                    network: process
+                        .parameter("network")
+                        .over("network")
+                        .at(&FRONT)
+                        .at(&BACK)
+                        .link::<
+                            i64,
+                            Message,
+                        >(rt::wiring::Delivery::Reliable, &self.network)?,
+                    suspected: process
+                        .parameter("suspected")
+                        .over("crashed")
+                        .failure_detector(&self.crashed)?,
+                };
+                process.spawn(Relay::new(process_id, constants, parameters)?);
+            }
+            for process_id in (&constants.backends()?).iter().cloned() {
+                if let Some(mut process) = node.process("server", &process_id) {
+                    let parameters = BackendParameters {
+                        network: process
+                            .parameter("network")
+                            .over("network")
+                            .at(&process_id)
+                            .link::<
+                                i64,
+                                Message,
+                            >(rt::wiring::Delivery::Reliable, &self.network)?,
+                        crashed: process
+                            .parameter("crashed")
+                            .over("crashed")
+                            .at(&process_id)
+                            .crash()?,
+                    };
+                    process.spawn(Backend::new(process_id, constants, parameters)?);
+                }
+            }
+            for process_id in (&constants.clients()?).iter().cloned() {
+                if let Some(mut process) = node.process("client", &process_id) {
+                    let parameters = ClientParameters {
+                        network: process
+                            .parameter("network")
+                            .over("network")
+                            .at(&process_id)
+                            .link::<
+                                i64,
+                                Message,
+                            >(rt::wiring::Delivery::Reliable, &self.network)?,
+                        told: process.parameter("told").over("told").replies()?,
+                        rounds: constants.rounds,
+                    };
+                    process.spawn(Client::new(process_id, constants, parameters)?);
+                }
+            }
+            Ok(())
+        }
+    }
 }
 
 #[allow(unused_imports)]

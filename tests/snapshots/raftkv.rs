@@ -130,6 +130,86 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(
+            between: fn(
+                &rt::Function<rt::Str, Content>,
+                &rt::Str,
+                &rt::Str,
+            ) -> rt::Eval<rt::Function<rt::Str, Content>>,
+            history: i64,
+            sessions: i64,
+            num_servers: i64,
+            num_clients: i64,
+            pre_vote: bool,
+            lease_reads: bool,
+            window: i64,
+            batch: i64,
+            keep: i64,
+        ) -> Self {
+            Self {
+                between,
+                history,
+                sessions,
+                num_servers,
+                num_clients,
+                pre_vote,
+                lease_reads,
+                window,
+                batch,
+                keep,
+                asking: rt::Set::from([
+                    rt::Str::literal("put"),
+                    rt::Str::literal("get"),
+                ]),
+                keys: rt::Set::from([rt::Str::literal("k")]),
+                values: rt::Set::from([rt::Str::literal("v")]),
+                rounds: 1,
+                capacity: 1,
+                lossy: false,
+                timeouts: 2,
+                heartbeats: 0,
+                impatience: 0,
+                crashes: 1,
+                changes: 0,
+                transfers: 0,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_servers > 1, "ASSUME NumServers > 1 (raftkv.tla:33:8)")?;
+            rt::assume(
+                self.num_clients >= 0,
+                "ASSUME NumClients >= 0 (raftkv.tla:33:26)",
+            )?;
+            rt::assume(self.window > 0, "ASSUME Window > 0 (raftkv.tla:33:45)")?;
+            rt::assume(self.batch > 0, "ASSUME Batch > 0 (raftkv.tla:33:59)")?;
+            rt::assume(self.keep >= 0, "ASSUME Keep >= 0 (raftkv.tla:33:72)")?;
+            rt::assume(
+                self.sessions >= self.batch,
+                "ASSUME Sessions >= Batch (raftkv.tla:33:85)",
+            )
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(
+                MODEL_HASH,
+                &(
+                    &self.history,
+                    &self.sessions,
+                    &self.num_servers,
+                    &self.num_clients,
+                    &self.pre_vote,
+                    &self.lease_reads,
+                    &self.window,
+                    &self.batch,
+                    &self.keep,
+                ),
+            )
+        }
+
         /// `Servers == 1..NumServers`, raftkv.tla:35
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)

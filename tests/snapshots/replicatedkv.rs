@@ -36,6 +36,24 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_replicas: i64) -> Self {
+            Self { num_replicas, commands: 3 }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_replicas > 0,
+                "ASSUME NumReplicas > 0 (replicatedkv.tla:19:8)",
+            )
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_replicas,))
+        }
+
         /// `Replicas == 1..NumReplicas`, replicatedkv.tla:21
         pub fn replicas(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_replicas)

@@ -39,6 +39,26 @@ mod model {
             rt::assume(self.num_nodes > 0, "ASSUME NumNodes > 0 (shopcart.tla:19:8)")
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_nodes: i64) -> Self {
+            Self {
+                num_nodes,
+                items: rt::Set::from([rt::Str::literal("apple")]),
+                changes: 3,
+                crashes: 1,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_nodes > 0, "ASSUME NumNodes > 0 (shopcart.tla:19:8)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_nodes,))
+        }
+
         /// `Nodes == 1..NumNodes`, shopcart.tla:21
         pub fn nodes(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_nodes)

@@ -64,6 +64,42 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(
+            num_nodes: i64,
+            num_slots: i64,
+            liars: rt::Set<i64>,
+            num_readers: i64,
+        ) -> Self {
+            Self {
+                num_nodes,
+                num_slots,
+                liars,
+                num_readers,
+                values: rt::Set::from([rt::Str::literal("news")]),
+                hasty: rt::Set::from([1]),
+                silent: rt::Set::from([]),
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(self.num_nodes > 0, "ASSUME NumNodes > 0 (simplex.tla:24:8)")?;
+            rt::assume(self.num_slots > 0, "ASSUME NumSlots > 0 (simplex.tla:24:24)")?;
+            rt::assume(
+                rt::cardinality(&self.liars) <= self.faults()?,
+                "ASSUME Cardinality(Liars) <= Faults (simplex.tla:24:40)",
+            )
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(
+                MODEL_HASH,
+                &(&self.num_nodes, &self.num_slots, &self.liars, &self.num_readers),
+            )
+        }
+
         /// `Slots == 1..NumSlots`, simplex.tla:29
         pub fn slots(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_slots)

@@ -37,6 +37,27 @@ mod model {
             Ok(())
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_replicas: i64) -> Self {
+            Self {
+                num_replicas,
+                commands: rt::placeholder(),
+                places: 3,
+                num_clients: 2,
+                rounds: 2,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            Ok(())
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_replicas,))
+        }
+
         /// `Clients == 1..NumClients`, store.tla:13
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_clients)

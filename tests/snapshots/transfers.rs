@@ -7,7 +7,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x963e_7a66_83fc_3e20);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xb59a_61b7_6e5c_1153);
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
@@ -45,6 +45,31 @@ mod model {
             )
         }
 
+        /// Creates the constants from those that production uses. The others are for the model checker only.
+        pub fn for_production(num_branches: i64, opening: i64) -> Self {
+            Self {
+                num_branches,
+                opening,
+                amounts: rt::Set::from([1, 2]),
+                payments: 3,
+                crashes: 2,
+            }
+        }
+
+        /// Checks the parts of each `ASSUME` that mention no checker-only constant.
+        pub fn check_production(&self) -> rt::Eval<()> {
+            rt::assume(
+                self.num_branches > 1,
+                "ASSUME NumBranches > 1 (transfers.tla:20:8)",
+            )?;
+            rt::assume(self.opening >= 0, "ASSUME Opening >= 0 (transfers.tla:20:27)")
+        }
+
+        /// Returns a fingerprint of the model and of the constants that production uses.
+        pub fn production_identity(&self) -> rt::Identity {
+            rt::identity_of(MODEL_HASH, &(&self.num_branches, &self.opening))
+        }
+
         /// `Branches == 1..NumBranches`, transfers.tla:22
         pub fn branches(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_branches)
@@ -54,19 +79,27 @@ mod model {
         pub fn nothing(&self) -> Payment {
             Payment { to: 0, amount: 0 }
         }
+
+        /// `Orders(b) == [to : Branches \ {b}, amount : Amounts]`, transfers.tla:28
+        pub fn orders(&self, b: i64) -> rt::Eval<rt::Set<Payment>> {
+            Ok({
+                let set1 = rt::difference(&self.branches()?, &rt::Set::<i64>::from([b]));
+                let set2 = self.amounts.clone();
+                rt::enumerable(&[set1.len(), set2.len()])?;
+                let mut all = Vec::new();
+                for item1 in set1.iter() {
+                    for item2 in set2.iter() {
+                        all.push(Payment {
+                            to: *item1,
+                            amount: *item2,
+                        });
+                    }
+                }
+                all.into_iter().collect::<rt::Set<Payment>>()
+            })
+        }
     }
     rt::identity!(Constants);
-
-    /// A record `[amount, from]`.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    #[derive(rt::Serialize, rt::Deserialize)]
-    #[serde(crate = "rt::serde")]
-    pub struct Message {
-        #[serde(deserialize_with = "rt::field_of::<Message, _, _>")]
-        pub amount: i64,
-        pub from: i64,
-    }
-    rt::record!(Message { amount = "amount", from = "from" });
 
     /// A record `[balance, paid, received]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -91,46 +124,34 @@ mod model {
     }
     rt::record!(Payment { amount = "amount", to = "to" });
 
-    /// Mapping macro `DurableLink`, transfers.tla:31. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `DurableLink`",
-        label = "the parameter is mapped via `DurableLink`",
-        note = "if the resource behaves like the macro, declare that with `impl DurableLink for …`"
-    )]
-    pub trait DurableLink: rt::MappingMacro {}
+    /// A record `[amount, from]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Message {
+        #[serde(deserialize_with = "rt::field_of::<Message, _, _>")]
+        pub amount: i64,
+        pub from: i64,
+    }
+    rt::record!(Message { amount = "amount", from = "from" });
 
-    /// Mapping macro `Wish`, transfers.tla:46. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Wish`",
-        label = "the parameter is mapped via `Wish`",
-        note = "if the resource behaves like the macro, declare that with `impl Wish for …`"
-    )]
-    pub trait Wish: rt::MappingMacro {}
-
-    /// Mapping macro `Told`, transfers.tla:60. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, transfers.tla:35. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
         note = "if the resource behaves like the macro, declare that with `impl Told for …`"
     )]
     pub trait Told: rt::MappingMacro {}
-
-    /// Mapping macro `Sometimes`, transfers.tla:70. Implement this marker trait only for resources that behave like the macro.
-    #[diagnostic::on_unimplemented(
-        message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
-        label = "the parameter is mapped via `Sometimes`",
-        note = "if the resource behaves like the macro, declare that with `impl Sometimes for …`"
-    )]
-    pub trait Sometimes: rt::MappingMacro {}
+    pub use rt::standard::DurableLink;
+    pub use rt::standard::Requests;
+    pub use rt::standard::Crash;
 
     pub mod branch {
         use super::*;
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, transfers.tla:92
-            Start,
-            /// `serve`, transfers.tla:95
+            /// `serve`, transfers.tla:55
             Serve,
             Done,
         }
@@ -140,11 +161,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `payment = Nothing`, transfers.tla:90
+            /// `payment = Nothing`, transfers.tla:53
             pub payment: Payment,
         }
 
-        /// Archetype `Branch`, transfers.tla:81
+        /// Archetype `Branch`, transfers.tla:44
         pub struct Branch {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -159,14 +180,14 @@ mod model {
         /// The resources and values that `Branch::new` takes.
         pub struct BranchParameters<
             Network,
-            WishResource,
-            Crash,
+            Wish,
+            CrashResource,
             AccountResource,
             Statement,
         > {
             pub network: Network,
-            pub wish: WishResource,
-            pub crash: Crash,
+            pub wish: Wish,
+            pub crash: CrashResource,
             pub account: AccountResource,
             pub statement: Statement,
         }
@@ -178,8 +199,8 @@ mod model {
                 constants: &::std::sync::Arc<Constants>,
                 parameters: BranchParameters<
                     impl rt::Bound<i64, Message> + DurableLink,
-                    impl rt::Bound<(), Payment> + Wish,
-                    impl rt::Bound<(), bool> + Sometimes,
+                    impl rt::Bound<(), Payment> + Requests,
+                    impl rt::Bound<(), bool> + Crash,
                     impl rt::Bound<i64, Account> + rt::PlainVariable,
                     impl rt::Bound<i64, Account> + Told,
                 >,
@@ -188,7 +209,7 @@ mod model {
                     id,
                     constants: constants.clone(),
                     state: State {
-                        label: Label::Start,
+                        label: Label::Serve,
                         payment: constants.nothing(),
                     },
                     network: rt::Resource::of("network", parameters.network),
@@ -199,14 +220,7 @@ mod model {
                 })
             }
 
-            /// `start`, transfers.tla:92
-            //   payment := Nothing;
-            fn start(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                self.state.payment = self.constants.nothing();
-                Ok(Label::Serve)
-            }
-
-            /// `serve`, transfers.tla:95
+            /// `serve`, transfers.tla:55
             //   while (TRUE) {
             //     either {
             //       await payment = Nothing;
@@ -275,16 +289,14 @@ mod model {
                     _ => {
                         let crash_read = self.crash.read(section, &())?;
                         section.wait_for(crash_read)?;
-                        Ok(Label::Start)
+                        self.state.payment = self.constants.nothing();
+                        Ok(Label::Serve)
                     }
                 }
             }
         }
-        rt::archetype!(
-            Branch(payment) { Start => start, Serve => serve }, Start is local;
-            refs(network, wish, crash, account, statement)
-        );
-        rt::builder!(Branch(i64), BranchParameters<Network, WishResource, Crash, AccountResource, Statement> { network: Network, wish: WishResource, crash: Crash, account: AccountResource, statement: Statement } where Network: rt::Bound<i64, Message> + DurableLink, WishResource: rt::Bound<(), Payment> + Wish, Crash: rt::Bound<(), bool> + Sometimes, AccountResource: rt::Bound<i64, Account> + rt::PlainVariable, Statement: rt::Bound<i64, Account> + Told);
+        rt::archetype!(Branch(payment) { Serve => serve }; refs(network, wish, crash, account, statement));
+        rt::builder!(Branch(i64), BranchParameters<Network, Wish, CrashResource, AccountResource, Statement> { network: Network, wish: Wish, crash: CrashResource, account: AccountResource, statement: Statement } where Network: rt::Bound<i64, Message> + DurableLink, Wish: rt::Bound<(), Payment> + Requests, CrashResource: rt::Bound<(), bool> + Crash, AccountResource: rt::Bound<i64, Account> + rt::PlainVariable, Statement: rt::Bound<i64, Account> + Told);
     }
     pub use branch::{Branch, BranchParameters};
 
@@ -299,19 +311,28 @@ mod model {
         type Read = Message;
         type Write = Message;
         fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<Message> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            let from = section
-                .pick(
-                    &rt::filter(
-                        &self.constants.branches()?,
-                        |b| Ok(!variable.at(b)?.is_empty()),
-                    )?,
-                )?;
-            let message = rt::head(variable.at(&from)?)?;
-            let new = rt::tail(variable.at(&from)?)?;
-            *variable.at_mut(&from)? = new;
+            let sender = section.pick(&rt::domain(&variable))?;
+            let queue = variable.at(&sender)?.clone();
+            variable = rt::function(
+                &rt::filter(
+                    &rt::domain(&variable),
+                    |known| Ok(*known != sender || rt::len(&queue) > 1),
+                )?,
+                |other| -> rt::Eval<rt::Seq<Message>> {
+                    Ok(
+                        if *other == sender {
+                            rt::tail(&queue)?
+                        } else {
+                            variable.at(other)?.clone()
+                        },
+                    )
+                },
+            )?;
+            let result = rt::head(&queue)?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
-            Ok(message)
+            Ok(result)
         }
 
         fn write(
@@ -320,47 +341,49 @@ mod model {
             index: &i64,
             value: Message,
         ) -> rt::Step<()> {
+            let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.at(index)?.clone();
-            variable = {
-                let mut changed = variable.clone();
-                *changed.at_mut(&value.from)? = rt::append(
-                    changed.at(&value.from)?,
-                    &value,
-                );
-                changed
-            };
+            variable = rt::function(
+                &rt::union(&rt::domain(&variable), &rt::Set::<i64>::from([process])),
+                |other| -> rt::Eval<rt::Seq<Message>> {
+                    Ok(
+                        if *other != process {
+                            variable.at(other)?.clone()
+                        } else if variable.get(&process).is_some() {
+                            rt::append(variable.at(other)?, &value)
+                        } else {
+                            rt::Seq::<Message>::from([value.clone()])
+                        },
+                    )
+                },
+            )?;
             *self.variable.get_mut(section).at_mut(index)? = variable;
             Ok(())
         }
     }
     rt::over_variable!(DurableLinkOverNetwork: DurableLink, rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>);
 
-    /// An in-memory resource that runs the mapping macro `Wish` over the variable `wishes`.
-    pub struct WishOverWishes {
+    /// An in-memory resource that runs the mapping macro `Requests` over the variable `wishes`.
+    pub struct RequestsOverWishes {
         variable: rt::Shared<i64>,
         constants: ::std::sync::Arc<Constants>,
     }
 
-    impl rt::MappingMacro for WishOverWishes {
+    impl rt::MappingMacro for RequestsOverWishes {
         type Index = ();
         type Read = Payment;
         type Write = Payment;
         fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Payment> {
             let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.clone();
+            let choices: rt::Eval<rt::Set<Payment>> = rt::deferred(|| {
+                self.constants.orders(process)
+            });
             section.wait_for(variable > 0)?;
+            let request = section.pick(rt::needed(&choices)?)?;
             variable = rt::subtract(variable, 1)?;
-            let to = section
-                .pick(
-                    &rt::difference(
-                        &self.constants.branches()?,
-                        &rt::Set::<i64>::from([process]),
-                    ),
-                )?;
-            let amount = section.pick(&self.constants.amounts)?;
-            let result = Payment { to, amount };
             *self.variable.get_mut(section) = variable;
-            Ok(result)
+            Ok(request.clone())
         }
 
         fn write(
@@ -371,30 +394,43 @@ mod model {
         ) -> rt::Step<()> {
             let process = <i64 as rt::Data>::from_value(section.process())?;
             let mut variable = self.variable.view(section)?.clone();
-            section.assert(false, "FALSE", "transfers.tla:55:14")?;
+            section.assert(false, "Requests(Orders(self))", "transfers.tla:98:24")?;
             *self.variable.get_mut(section) = variable;
             Ok(())
         }
     }
-    rt::over_variable!(WishOverWishes: Wish, i64);
+    rt::over_variable!(RequestsOverWishes: Requests, i64);
 
-    /// An in-memory resource that runs the mapping macro `Sometimes` over the variable `crashes`.
-    pub struct SometimesOverCrashes {
-        variable: rt::Shared<i64>,
+    /// An in-memory resource that runs the mapping macro `Crash` over the variable `down`.
+    pub struct CrashOverDown {
+        variable: rt::Shared<bool>,
         constants: ::std::sync::Arc<Constants>,
+        global_crashes: rt::Shared<i64>,
     }
 
-    impl rt::MappingMacro for SometimesOverCrashes {
+    impl rt::MappingMacro for CrashOverDown {
         type Index = ();
         type Read = bool;
         type Write = bool;
         fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<bool> {
             let mut variable = self.variable.view(section)?.clone();
-            section.wait_for(variable > 0)?;
-            variable = rt::subtract(variable, 1)?;
-            let result = true;
+            let mut result = None;
+            match section.either(2) {
+                0 => {
+                    result = Some(false);
+                }
+                _ => {
+                    let crashes_read = self.global_crashes.view(section)?.clone();
+                    section.wait_for(crashes_read > 0)?;
+                    let crashes_read_2 = self.global_crashes.view(section)?.clone();
+                    let new = rt::subtract(crashes_read_2, 1)?;
+                    *self.global_crashes.get_mut(section) = new;
+                    variable = true;
+                    result = Some(true);
+                }
+            }
             *self.variable.get_mut(section) = variable;
-            Ok(result)
+            result.ok_or(rt::Abort::Retry)
         }
 
         fn write(
@@ -404,12 +440,30 @@ mod model {
             value: bool,
         ) -> rt::Step<()> {
             let mut variable = self.variable.view(section)?.clone();
-            section.assert(false, "FALSE", "transfers.tla:77:14")?;
+            section.assert(!value, "Crash(ref crashes)", "transfers.tla:99:22")?;
+            variable = false;
             *self.variable.get_mut(section) = variable;
             Ok(())
         }
     }
-    rt::over_variable!(SometimesOverCrashes: Sometimes, i64);
+
+    impl CrashOverDown {
+        /// Creates a resource that runs the mapping macro on the in-memory `variable`. The last parameters are
+        /// the global variables that the macro's arguments use, in the order of their declarations.
+        pub fn new(
+            variable: &rt::Shared<bool>,
+            constants: &::std::sync::Arc<Constants>,
+            global_crashes: &rt::Shared<i64>,
+        ) -> Self {
+            Self {
+                variable: variable.clone(),
+                constants: constants.clone(),
+                global_crashes: global_crashes.clone(),
+            }
+        }
+    }
+
+    impl Crash for CrashOverDown {}
 
     /// An in-memory resource that runs the mapping macro `Told` over the variable `statements`.
     pub struct ToldOverStatements {
@@ -424,7 +478,7 @@ mod model {
         fn read(&mut self, section: &mut rt::Section, index: &i64) -> rt::Step<Account> {
             let variable = self.variable.view(section)?.at(index)?.clone();
             let mut result = None;
-            section.assert(false, "FALSE", "transfers.tla:62:14")?;
+            section.assert(false, "FALSE", "transfers.tla:37:14")?;
             result.ok_or(rt::Abort::Retry)
         }
 
@@ -445,15 +499,17 @@ mod model {
     /// The model's global variables, held in memory.
     #[derive(Clone)]
     pub struct Variables {
-        /// `network = [to \in Branches |-> [from \in Branches |-> <<>>]]`, transfers.tla:122
+        /// `network = [b \in Branches |-> <<>>]`, transfers.tla:82
         pub network: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>>,
-        /// `accounts = [b \in Branches |-> [balance |-> Opening, paid |-> 0, received |-> 0]]`, transfers.tla:123
+        /// `accounts = [b \in Branches |-> [balance |-> Opening, paid |-> 0, received |-> 0]]`, transfers.tla:84
         pub accounts: rt::Shared<rt::Function<i64, Account>>,
-        /// `statements = accounts`, transfers.tla:124
+        /// `statements = accounts`, transfers.tla:85
         pub statements: rt::Shared<rt::Function<i64, Account>>,
-        /// `wishes = Payments`, transfers.tla:125
+        /// `wishes = Payments`, transfers.tla:86
         pub wishes: rt::Shared<i64>,
-        /// `crashes = Crashes`, transfers.tla:126
+        /// `down = FALSE`, transfers.tla:87
+        pub down: rt::Shared<bool>,
+        /// `crashes = Crashes`, transfers.tla:88
         pub crashes: rt::Shared<i64>,
     }
 
@@ -462,11 +518,11 @@ mod model {
         pub fn new(constants: &Constants) -> rt::Eval<Self> {
             let network = rt::function(
                 &constants.branches()?,
-                |to| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
-                    rt::function(
-                        &constants.branches()?,
-                        |from| Ok(rt::Seq::<Message>::new()),
-                    )
+                |b| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                    rt::convert::<
+                        rt::Seq<rt::Value>,
+                        rt::Function<i64, rt::Seq<Message>>,
+                    >(&rt::Seq::<rt::Value>::new())
                 },
             )?;
             let accounts = rt::function(
@@ -479,12 +535,14 @@ mod model {
             )?;
             let statements = accounts.clone();
             let wishes = constants.payments;
+            let down = false;
             let crashes = constants.crashes;
             Ok(Self {
                 network: rt::Shared::new(network),
                 accounts: rt::Shared::new(accounts),
                 statements: rt::Shared::new(statements),
                 wishes: rt::Shared::new(wishes),
+                down: rt::Shared::new(down),
                 crashes: rt::Shared::new(crashes),
             })
         }
@@ -499,8 +557,8 @@ mod model {
             for id in (&constants.branches()?).iter().cloned() {
                 let parameters = BranchParameters {
                     network: DurableLinkOverNetwork::new(&self.network, constants),
-                    wish: WishOverWishes::new(&self.wishes, constants),
-                    crash: SometimesOverCrashes::new(&self.crashes, constants),
+                    wish: RequestsOverWishes::new(&self.wishes, constants),
+                    crash: CrashOverDown::new(&self.down, constants, &self.crashes),
                     account: rt::Indexed::new(&self.accounts),
                     statement: ToldOverStatements::new(&self.statements, constants),
                 };
@@ -519,11 +577,182 @@ mod model {
         pub accounts: rt::Function<i64, Account>,
         pub statements: rt::Function<i64, Account>,
         pub wishes: i64,
+        pub down: bool,
         pub crashes: i64,
     }
     rt::variables!(
-        Variables, VariablesSnapshot { network, accounts, statements, wishes, crashes }
+        Variables, VariablesSnapshot { network, accounts, statements, wishes, down,
+        crashes }
     );
+
+    /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
+    pub fn deployment() -> Deployment {
+        Deployment(rt::deploy::Deployment::default())
+    }
+
+    /// The nodes of `Transfers`, with the bindings and services that the program adds.
+    #[derive(Clone)]
+    pub struct Deployment(rt::deploy::Deployment<Variables>);
+    rt::wiring::deployment!(Deployment);
+
+    impl Deployment {
+        /// Replaces the standard resource of `network`, a `DurableLink`.
+        #[must_use]
+        pub fn bind_network<
+            T: DurableLink<Index = i64, Read = Message, Write = Message>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("network", make))
+        }
+
+        /// Replaces the standard resource of `wish`, a `Requests`.
+        #[must_use]
+        pub fn bind_wish<T: Requests<Index = (), Read = Payment, Write = Payment>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("wish", make))
+        }
+
+        /// Replaces the standard resource of `crash`, a `Crash`.
+        #[must_use]
+        pub fn bind_crash<T: Crash<Index = (), Read = bool, Write = bool>>(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind("crash", make))
+        }
+
+        /// Replaces the storage of the plain variable `account`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_account<
+            T: rt::PlainVariable<
+                    Index: rt::wiring::OwnIndex<i64>,
+                    Read = Account,
+                    Write = Account,
+                >,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("account", make))
+        }
+
+        /// Supplies the resource of `statement`, which is mapped via `Told`. It needs no index, as only `self` is used.
+        #[must_use]
+        pub fn bind_statement<
+            T: Told<Index: rt::wiring::OwnIndex<i64>, Read = Account, Write = Account>,
+        >(
+            self,
+            make: impl Fn(
+                &rt::deploy::BindContext<Constants, i64>,
+            ) -> Result<T, rt::deploy::BoxError> + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.bind_own("statement", make))
+        }
+
+        /// Runs `service` as a task beside each process `branch`. An error stops the node.
+        #[must_use]
+        pub fn serve_branch<T: rt::deploy::Task<()>>(
+            self,
+            service: impl Fn(BranchHandle) -> T + Send + Sync + 'static,
+        ) -> Self {
+            Self(self.0.serve_process(service))
+        }
+    }
+
+    /// A handle to a running process `branch`, transfers.tla:90
+    #[derive(Clone)]
+    pub struct BranchHandle(rt::deploy::Process<Constants, i64>);
+    rt::wiring::handle!(BranchHandle, "branch", i64);
+
+    impl BranchHandle {
+        /// Returns the sender of `wish`. Fails if the program has replaced the resource.
+        pub fn wish(&self) -> rt::deploy::Result<rt::wiring::InputSender<Payment>> {
+            self.0.handle("wish")
+        }
+
+        /// Returns the process's entry of the variable `account`. Fails if the program has replaced the resource.
+        pub fn account(&self) -> rt::deploy::Result<rt::deploy::Variable<Account>> {
+            self.0.handle("account")
+        }
+    }
+
+    impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Told
+    for rt::wiring::Erased<I, R, W> {}
+
+    impl rt::wiring::Wiring for Variables {
+        const NAME: &'static str = "Transfers";
+        fn checked() -> Option<Constants> {
+            Some(Constants::for_production(3, 2))
+        }
+
+        fn constants(
+            source: &mut impl rt::wiring::ConstantSource,
+            base: Option<&Constants>,
+        ) -> rt::deploy::Result<Constants> {
+            Ok(
+                Constants::for_production(
+                    source.value("NumBranches", base.map(|base| &base.num_branches))?,
+                    source.value("Opening", base.map(|base| &base.opening))?,
+                ),
+            )
+        }
+
+        fn identify(constants: &Constants) -> rt::Eval<rt::Identity> {
+            constants.check_production().map(|()| constants.production_identity())
+        }
+
+        fn wire(
+            &self,
+            constants: &::std::sync::Arc<Constants>,
+            node: &mut rt::wiring::NodeWiring<'_>,
+        ) -> rt::deploy::Result<()> {
+            for id in (&constants.branches()?).iter().cloned() {
+                if let Some(mut process) = node.process("branch", &id) {
+                    let parameters = BranchParameters {
+                        network: process
+                            .parameter("network")
+                            .over("network")
+                            .at(&id)
+                            .link::<
+                                i64,
+                                Message,
+                            >(rt::wiring::Delivery::Durable, &self.network)?,
+                        wish: process.parameter("wish").over("wishes").requests()?,
+                        crash: process.parameter("crash").over("down").crash()?,
+                        account: process
+                            .parameter("account")
+                            .over("accounts")
+                            .at(&id)
+                            .written()
+                            .durable_entries::<Account, _>(&self.accounts, 1)?,
+                        statement: process
+                            .parameter("statement")
+                            .over("statements")
+                            .at(&id)
+                            .written()
+                            .custom(
+                                "Told",
+                                ToldOverStatements::new(&self.statements, constants),
+                            )?,
+                    };
+                    process.spawn(Branch::new(id, constants, parameters)?);
+                }
+            }
+            Ok(())
+        }
+    }
 }
 
 #[allow(unused_imports)]

@@ -274,7 +274,7 @@ mod tests {
         session.notify.mark_ready(0);
         let mut positions = Vec::new();
         session.take_ready(old, &mut positions);
-        assert_eq!(positions, []);
+        assert!(positions.is_empty());
         session.take_ready(new, &mut positions);
         assert_eq!(positions, [0]);
     }
