@@ -4,13 +4,13 @@
 //! module must not import `cli`, because build scripts compile this crate without `cli`.
 
 mod cargo;
+mod error;
 pub(crate) mod inputs;
 #[cfg(feature = "cli")]
 mod spec;
 
 #[cfg(feature = "interpret")]
 use std::collections::HashMap;
-use std::fmt;
 use std::fs;
 use std::io;
 use std::panic::{self, AssertUnwindSafe};
@@ -22,6 +22,7 @@ use mpcal_compiler::{render, Compilation, Options, Rules, Source, Sources};
 #[cfg(feature = "interpret")]
 use mpcal_values::Value;
 
+pub use self::error::Error;
 use self::inputs::Inputs;
 
 /// Compiles a model from a build script, with the default [`Config`].
@@ -558,56 +559,6 @@ fn generate_rust(compilation: &Compilation, modules: Vec<PathBuf>) -> Result<Com
         None => Err(Error::text(report)),
     }
 }
-
-/// A compilation failure: errors in the model, or a file that cannot be read or written.
-///
-/// Both `Display` and `Debug` print the rendered diagnostics, so they stay readable after `unwrap` or `?` in a build
-/// script.
-#[derive(Clone)]
-pub struct Error {
-    report: String,
-    /// The file that could not be read or written, and the IO error's message. `None` if the model itself has errors.
-    #[cfg(feature = "cli")]
-    file: Option<(PathBuf, String)>,
-}
-
-impl Error {
-    pub(crate) fn text(report: String) -> Self {
-        Self {
-            report,
-            #[cfg(feature = "cli")]
-            file: None,
-        }
-    }
-
-    fn file(path: &Path, error: &io::Error) -> Self {
-        Self {
-            report: format!("error: {}: {error}", path.display()),
-            #[cfg(feature = "cli")]
-            file: Some((path.to_owned(), error.to_string())),
-        }
-    }
-
-    /// Returns the file that could not be read or written, and the reason. Returns `None` for errors in the model.
-    #[cfg(feature = "cli")]
-    pub(crate) fn file_and_cause(&self) -> Option<(&Path, &str)> {
-        self.file.as_ref().map(|(path, cause)| (path.as_path(), cause.as_str()))
-    }
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.report)
-    }
-}
-
-impl fmt::Debug for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "\n{}", self.report)
-    }
-}
-
-impl std::error::Error for Error {}
 
 #[cfg(all(test, feature = "cli"))]
 mod tests {

@@ -96,8 +96,11 @@ fn port_in_use_is_reported() {
     let _taken = TcpListener::bind(("127.0.0.1", port)).expect("the port is free");
     for example in executables().keys() {
         let output = run(example, &format!("--base-port {port}"));
-        let message = format!("cannot listen on 127.0.0.1:{port}, see --base-port");
-        assert!(output.status.code() == Some(1) && text(&output).contains(&message), "{}", text(&output));
+        let (text, message) = (text(&output), format!("cannot listen on 127.0.0.1:{port}"));
+        assert!(
+            output.status.code() == Some(1) && text.contains(&message) && text.contains("see --base-port"),
+            "{text}"
+        );
     }
 }
 

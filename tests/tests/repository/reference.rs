@@ -193,13 +193,14 @@ fn the_operator_reference_is_up_to_date() {
 /// Returns the `MPCAL_` environment variables that the Rust source text `source` names.
 fn environment_variables(source: &str) -> Vec<String> {
     const PREFIX: &str = "MPCAL_";
-    let is_name_char = |c: char| c.is_ascii_uppercase() || c == '_';
+    let is_name_char = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
     let words = source.split(|c: char| !is_name_char(c));
     let mut names: Vec<_> =
         words.filter(|word| word.starts_with(PREFIX) && *word != PREFIX).map(str::to_owned).collect();
     // The simulator adds the prefix at run time, so its string literals contain only the rest of each name.
     if source.contains("\"MPCAL_{") {
         let literals = source.split('"').filter(|literal| !literal.is_empty() && literal.chars().all(is_name_char));
+        let literals = literals.filter(|literal| literal.starts_with(char::is_alphabetic));
         let literals = literals.filter(|literal| !literal.starts_with("CARGO_"));
         names.extend(literals.map(|literal| format!("{PREFIX}{literal}")));
     }
