@@ -246,7 +246,7 @@ const SABOTAGES: &[Sabotage] = &[
         records.swap(pair[0], pair[1]);
     }),
     ("a message is read that was never sent", |records, steps| change(records, steps, false, &|_| Value::Int(77))),
-    ("a wrong value is written", |records, steps| change(records, steps, true, &|_| Value::Bool(true))),
+    ("a wrong value is written", |records, steps| change(records, steps, true, &|_| Value::Int(76))),
     ("a write goes to a wrong index", |records, steps| {
         let at = find(records, steps, true);
         step_mut(&mut records[at]).accesses.iter_mut().for_each(|access| access.index = Value::Int(99));
