@@ -1,4 +1,4 @@
-//! The IP addresses of a cluster's members, which a listener needs to tell members from strangers.
+//! The IP addresses of a cluster's members, by which a listener recognizes their connections.
 //!
 //! Members' names are resolved when the list changes, and again when a connection arrives from an unknown IP address.
 //! The list is therefore not polled, and a flood causes at most one query per name and second.

@@ -16,11 +16,11 @@ use crate::host::now;
 /// The time for which a logged warning is not repeated.
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// The number of different warnings per period about one peer, and the number of strangers with the same warning.
+/// The limit per period on different warnings about one peer, and on unknown peers with the same warning.
 const ALIKE: usize = 8;
 
-/// The number of warnings per period about all strangers together.
-const STRANGERS: usize = 64;
+/// The limit per period on warnings about all unknown peers together.
+const UNKNOWN_PEERS: usize = 64;
 
 /// The warnings that were logged in the last period.
 #[derive(Default)]
@@ -61,10 +61,10 @@ impl Warnings {
         let mut recent = self.0.lock();
         recent.retain(|old| new.at.saturating_duration_since(old.at) < PERIOD);
         let same_peer = || recent.iter().filter(|old| old.peer == new.peer);
-        let strangers = || recent.iter().filter(|old| !old.is_member);
+        let unknown = || recent.iter().filter(|old| !old.is_member);
         let is_repeated = same_peer().any(|old| old.reason == new.reason) || same_peer().count() >= ALIKE;
         let is_flood =
-            strangers().count() >= STRANGERS || strangers().filter(|old| old.reason == new.reason).count() >= ALIKE;
+            unknown().count() >= UNKNOWN_PEERS || unknown().filter(|old| old.reason == new.reason).count() >= ALIKE;
         let is_admitted = !is_repeated && (new.is_member || !is_flood);
         if is_admitted {
             recent.push(new);
@@ -101,12 +101,12 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_bounded_and_silence_no_member() {
+    fn unknown_peers_are_bounded_and_silence_no_member() {
         let (warnings, start) = (Warnings::default(), now());
         assert_eq!((0..1000).filter(|n| warnings.admit(warning(n, false, "garbage", start))).count(), ALIKE);
         assert!(warnings.admit(warning("x", false, "wrong secret", start)));
         (0..1000).for_each(|n| _ = warnings.admit(warning(n, false, n, start)));
-        assert_eq!(warnings.0.lock().len(), STRANGERS);
+        assert_eq!(warnings.0.lock().len(), UNKNOWN_PEERS);
         assert!(warnings.admit(warning("a", true, "garbage", start)));
         assert!(warnings.admit(warning("y", false, "garbage", start + PERIOD)));
     }
