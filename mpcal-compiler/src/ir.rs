@@ -2,6 +2,7 @@
 //!
 //! * `resolved`: the syntax tree after name resolution, in which every name is an id.
 //! * `normal`: the normal form, in which each body is a list of critical sections.
+//! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
@@ -16,6 +17,8 @@ pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod opaque;
 pub(crate) mod origins;
+#[allow(dead_code)]
+pub(crate) mod regions;
 pub(crate) mod resolved;
 pub(crate) mod translated;
 pub(crate) mod trees;

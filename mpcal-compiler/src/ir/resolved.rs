@@ -124,6 +124,8 @@ pub struct Model {
     /// The instance name `I` for each call of a built-in operator that is written as `I!Op`, as with
     /// `I == INSTANCE Sequences`. The key is the id of the call.
     pub qualifiers: HashMap<ExprId, Symbol>,
+    /// The source statement of each expression.
+    pub(crate) regions: super::regions::Regions,
     /// One more than the largest [`ExprId`].
     pub expr_count: u32,
 }
@@ -576,13 +578,14 @@ impl Model {
         BoundId(self.bounds.len() as u32 - 1)
     }
 
-    /// Gives the expression `e` a fresh id, but leaves the ids of its subexpressions unchanged. The table `qualifiers`
-    /// is keyed by expression id, so any entry for `e` is copied to the new id.
+    /// Gives the expression `e` a fresh id, but leaves the ids of its subexpressions unchanged. The entries for
+    /// `e` in the tables that are keyed by expression id are copied to the new id.
     pub fn renumber(&mut self, e: &mut Expr) {
         let id = self.next_expr();
         if let Some(through) = self.qualifiers.get(&e.id).copied() {
             self.qualifiers.insert(id, through);
         }
+        self.regions.inherit(id, e.id);
         e.id = id;
     }
 

@@ -333,10 +333,13 @@ impl<'s> Normalizer<'s, '_, '_> {
         out: &mut Vec<Step>,
     ) -> Step {
         let bound = self.model.new_bound(self.read_name(parameter), span, 0);
+        let origin = value.id;
+        self.model.regions.add_read(bound, origin);
         out.push(Step::Read { bound, parameter, indices: Vec::new(), span });
         let base = Box::new(self.model.expr(ExprKind::Bound(bound), span));
         let at = self.model.new_bound("@", span, 0);
         let value = self.model.expr(ExprKind::Except(base, vec![Update { path, at, value }]), span);
+        self.model.regions.inherit(value.id, origin);
         Step::Write { parameter, indices: Vec::new(), value, group, span }
     }
 
@@ -379,10 +382,12 @@ impl<'s> Normalizer<'s, '_, '_> {
         if is_stable(&e) {
             return e;
         }
-        let span = e.span;
+        let (origin, span) = (e.id, e.span);
         let bound = self.model.new_bound("value", span, 0);
         out.push(Step::Let { bound, value: e, author: false });
-        self.model.expr(ExprKind::Bound(bound), span)
+        let name = self.model.expr(ExprKind::Bound(bound), span);
+        self.model.regions.inherit(name.id, origin);
+        name
     }
 
     /// Returns a copy of `e` without side effects. Each read of a `ref` parameter is moved into a separate step, and
@@ -413,6 +418,7 @@ impl<'s> Normalizer<'s, '_, '_> {
         }
         let name = self.read_name(parameter);
         let bound = self.model.new_bound(name, span, 0);
+        self.model.regions.add_read(bound, e.id);
         e.kind = ExprKind::Bound(bound);
         out.push(Step::Read { bound, parameter, indices, span });
     }

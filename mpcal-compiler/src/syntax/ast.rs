@@ -521,6 +521,8 @@ pub(crate) struct Stmt {
     pub kind: StmtKind,
     /// The span of the statement, excluding the label.
     pub span: Span,
+    /// The macro call that this block replaces, once macros are expanded.
+    pub expands: Option<Box<super::expand::MacroUse>>,
 }
 
 /// The left-hand side of an assignment: `x[i].field`.

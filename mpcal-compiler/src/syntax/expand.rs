@@ -5,10 +5,23 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
+use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
     AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt, StmtKind, Unit, RESTART,
 };
+
+/// A call of a macro, which expansion has replaced with the macro's body.
+#[derive(Clone, Debug)]
+#[allow(dead_code)]
+pub(crate) struct MacroUse {
+    /// The name of the macro.
+    pub(crate) name: Symbol,
+    /// The span of the macro's whole declaration.
+    pub(crate) declaration: Span,
+    /// Each parameter with the span of its argument. Every copy of the argument in the expansion has that span.
+    pub(crate) arguments: Vec<(Symbol, Span)>,
+}
 
 /// Expands every macro call in `block`.
 ///
@@ -80,6 +93,10 @@ impl Expander<'_, '_> {
             StmtKind::Macro(name, _) if self.imports_restart && name.text == RESTART => {}
             StmtKind::Macro(name, args) => {
                 let (name, args) = (name.clone(), std::mem::take(args));
+                stmt.expands = self.macros.get(&name.text).map(|m| {
+                    let arguments = m.parameters.iter().zip(&args).map(|(p, a)| (p.text, a.span)).collect();
+                    Box::new(MacroUse { name: name.text, declaration: m.whole, arguments })
+                });
                 stmt.kind = self.expansion(&name, args);
                 move_label_inside(stmt);
             }
@@ -161,7 +178,7 @@ fn starts_with_loop(stmt: &Stmt) -> bool {
         || matches!(&stmt.kind, StmtKind::Block(body) if body.first().is_some_and(starts_with_loop))
 }
 
-fn macro_uses(stmts: &[Stmt]) -> Vec<(Symbol, crate::base::source::Span)> {
+fn macro_uses(stmts: &[Stmt]) -> Vec<(Symbol, Span)> {
     let mut found = Vec::new();
     let mut todo: Vec<&Stmt> = stmts.iter().collect();
     while let Some(s) = todo.pop() {

@@ -160,7 +160,7 @@ impl PSyntax {
             while !is_delimiter(i) {
                 let (start, label) = label(i)?;
                 let (rest, kind) = nested(start, |i| self.statement(i))?;
-                list.push(Stmt { label, kind, span: start.span_to(rest) });
+                list.push(Stmt { label, kind, span: start.span_to(rest), expands: None });
                 i = if is_delimiter(rest) { rest } else { semicolons(symbol(";")(rest)?.0) };
                 self.statement_start = None;
             }
@@ -176,7 +176,7 @@ impl PSyntax {
             return i.fail("a statement");
         }
         let (i, list) = self.statements(i)?;
-        Ok((i, Stmt { label: None, kind: StmtKind::Block(list), span: start.span_to(i) }))
+        Ok((i, Stmt { label: None, kind: StmtKind::Block(list), span: start.span_to(i), expands: None }))
     }
 
     fn statement<'a>(&mut self, i: Tokens<'a>) -> Res<'a, StmtKind> {
@@ -263,7 +263,7 @@ impl PSyntax {
         let (rest, _) = self.end(i, "if")?;
         let statement = arms.into_iter().rev().fold(otherwise, |otherwise, (from, (condition, then))| {
             let kind = StmtKind::If(condition, Box::new(then), otherwise);
-            Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest) }))
+            Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest), expands: None }))
         });
         statement.map_or_else(|| start.fail("if"), |statement| Ok((rest, statement.kind)))
     }

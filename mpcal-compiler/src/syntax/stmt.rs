@@ -70,7 +70,7 @@ fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
             Err(_) => {
                 // Keep the label of the invalid statement, so that it remains a valid `goto` target.
                 if let Ok((rest, label @ Some(_))) = label(i) {
-                    list.push(Stmt { label, kind: StmtKind::Skip, span: rest.here() });
+                    list.push(Stmt { label, kind: StmtKind::Skip, span: rest.here(), expands: None });
                 }
                 i = recover(i, i.report_misspelt(keyword(i), KEYWORDS));
             }
@@ -132,7 +132,7 @@ fn recover(i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
 fn stmt(start: Tokens<'_>) -> Res<'_, Stmt> {
     let (i, label) = label(start)?;
     let (rest, kind) = nested(i, unlabelled)?;
-    Ok((rest, Stmt { label, kind, span: i.span_to(rest) }))
+    Ok((rest, Stmt { label, kind, span: i.span_to(rest), expands: None }))
 }
 
 fn boxed(i: Tokens<'_>) -> Res<'_, Box<Stmt>> {
@@ -241,7 +241,7 @@ fn if_stmt(start: Tokens<'_>) -> Res<'_, StmtKind> {
     };
     let statement = arms.into_iter().rev().fold(otherwise, |otherwise, (from, (condition, then))| {
         let kind = StmtKind::If(condition, then, otherwise);
-        Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest) }))
+        Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest), expands: None }))
     });
     match statement {
         Some(statement) => Ok((rest, statement.kind)),

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::{Resolver, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
+use crate::ir::regions::RegionKind;
 use crate::ir::resolved::{
     Argument, Expr, ExprKind, Label, PathStep, Stmt, StmtKind, Target, VariableId, VariableKind,
 };
@@ -19,12 +20,34 @@ impl Resolver<'_, '_> {
     /// label, the list holds the block's statements. Otherwise it holds just `s`.
     fn list(&mut self, s: &ast::Stmt) -> Vec<Stmt> {
         match (&s.label, &s.kind) {
+            (None, A::Block(list)) if s.expands.is_some() => self.in_statement(s, |cx| cx.stmts(list)),
             (None, A::Block(list)) => self.stmts(list),
             _ => vec![self.stmt(s)],
         }
     }
 
+    /// Calls `resolve`, and records that the expressions that it creates belong to a new region.
+    fn in_region<T>(&mut self, kind: RegionKind, span: Span, resolve: impl FnOnce(&mut Self) -> T) -> T {
+        // The text of a standard macro is not among the sources.
+        if self.macros.in_standard.is_some() {
+            return resolve(self);
+        }
+        self.model.regions.enter(kind, span, self.model.expr_count);
+        let resolved = resolve(self);
+        self.model.regions.leave(self.model.expr_count);
+        resolved
+    }
+
+    fn in_statement<T>(&mut self, s: &ast::Stmt, resolve: impl FnOnce(&mut Self) -> T) -> T {
+        let kind = s.expands.clone().map_or(RegionKind::Statement, |call| RegionKind::Macro(*call));
+        self.in_region(kind, s.span, resolve)
+    }
+
     fn stmt(&mut self, s: &ast::Stmt) -> Stmt {
+        self.in_statement(s, |cx| cx.stmt_in_region(s))
+    }
+
+    fn stmt_in_region(&mut self, s: &ast::Stmt) -> Stmt {
         let label = s.label.as_ref().map(|l| Label { name: l.name.text, modifier: l.modifier, span: l.name.span });
         let kind = match &s.kind {
             A::Assign(list) => {
@@ -37,7 +60,10 @@ impl Resolver<'_, '_> {
                 StmtKind::If(c, then, otherwise.as_ref().map(|s| self.list(s)).unwrap_or_default())
             }
             A::While(c, body) => StmtKind::While(self.expr(c), self.list(body)),
-            A::Either(arms) => StmtKind::Either(arms.iter().map(|s| self.list(s)).collect()),
+            A::Either(arms) => {
+                let branch = |s: &ast::Stmt| self.in_region(RegionKind::Branch, s.span, |cx| cx.list(s));
+                StmtKind::Either(arms.iter().map(branch).collect())
+            }
             A::With(bindings, body) => return self.scoped(|cx| cx.with(label, bindings, body, s)),
             A::Await(e) => StmtKind::Await(self.expr(e)),
             A::Print(e) => {
