@@ -1,7 +1,8 @@
 //! Mailboxes whose delivery guarantee is part of their type.
 //!
 //! The delivery of [`Mailboxes`] is a run-time setting, so that type cannot implement the marker trait of a link. Each
-//! wrapper here checks the setting once.
+//! wrapper here checks the setting once. Like the standard links, a wrapper offers another sender's oldest message
+//! if a step rejects the first one.
 
 use std::io;
 
@@ -48,7 +49,7 @@ macro_rules! wrapper {
             type Write = M;
 
             fn read(&mut self, section: &mut Section, index: &K) -> StepResult<M> {
-                self.0.read(section, index)
+                self.0.read_any(section, index)
             }
 
             fn write(&mut self, section: &mut Section, index: &K, message: M) -> StepResult<()> {

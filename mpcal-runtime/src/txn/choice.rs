@@ -6,6 +6,9 @@
 //!
 //! A path that stays enabled is therefore taken after at most as many commits as there are paths. Fairness has to cover
 //! whole paths: rotating each choice independently can miss a combination forever.
+//!
+//! If every path is blocked and one of them has read from an inbox with further messages, a *selective* round follows.
+//! In that round, a read of a standard link is a choice too, among the senders.
 
 use std::collections::HashMap;
 
@@ -16,7 +19,15 @@ pub(crate) struct Chooser {
     /// The choices to try first the next time that each critical section runs, keyed by the section's label. Each list
     /// has one alternative for each `either` or `with`, in order of execution. The starting point rotates, so that the
     /// alternatives take turns.
-    starts: HashMap<&'static str, Vec<usize>>,
+    ///
+    /// The second table is for selective rounds, whose trees have another shape.
+    starts: [HashMap<&'static str, Vec<usize>>; 2],
+    /// The label of the current critical section.
+    label: &'static str,
+    /// `true` during a selective round.
+    is_selective: bool,
+    /// `true` if a selective round could find a path that the current round cannot.
+    may_select: bool,
     /// The combination of `either` and `with` choices that the current step tried first. Combinations are tried in a
     /// cycle, so all have been tried once the cycle returns to this one.
     start: Vec<usize>,
@@ -39,7 +50,13 @@ impl Chooser {
     /// choices to try. If that combination blocks, the other combinations are tried in turn until one commits.
     #[inline]
     pub(crate) fn begin(&mut self, label: &'static str) {
-        match self.starts.get(label) {
+        (self.label, self.is_selective, self.may_select) = (label, false, false);
+        self.begin_round();
+    }
+
+    #[inline]
+    fn begin_round(&mut self) {
+        match self.starts[usize::from(self.is_selective)].get(self.label) {
             Some(start) => self.start.clone_from(start),
             None => self.start.clear(),
         }
@@ -54,7 +71,19 @@ impl Chooser {
         self.plan.clear();
         self.plan.extend(path);
         self.trace.clear();
-        self.is_forced = true;
+        (self.is_forced, self.is_selective) = (true, false);
+    }
+
+    /// Returns `true` during a selective round.
+    #[inline]
+    pub(crate) fn is_selective(&self) -> bool {
+        self.is_selective
+    }
+
+    /// Makes a selective round follow if every path of this round is blocked.
+    #[inline]
+    pub(crate) fn allow_selection(&mut self) {
+        self.may_select = true;
     }
 
     /// Returns the `either` and `with` choices that the running critical section has made so far. Each is a pair: the
@@ -109,6 +138,18 @@ impl Chooser {
     /// Advances to the next combination of choices after the critical section has blocked. Returns `false` if the
     /// current step has tried every combination.
     pub(crate) fn next_path(&mut self) -> bool {
+        if self.next_in_round() {
+            return true;
+        }
+        let selects = self.may_select && !self.is_selective && !self.is_forced;
+        if selects {
+            self.is_selective = true;
+            self.begin_round();
+        }
+        selects
+    }
+
+    fn next_in_round(&mut self) -> bool {
         if !successor(&self.trace, &mut self.plan) {
             if self.wrapped || self.start.is_empty() {
                 return false;
@@ -127,7 +168,7 @@ impl Chooser {
         if self.trace.is_empty() || self.is_forced {
             return;
         }
-        let next = self.starts.entry(label).or_default();
+        let next = self.starts[usize::from(self.is_selective)].entry(label).or_default();
         if !successor(&self.trace, next) {
             next.clear();
         }

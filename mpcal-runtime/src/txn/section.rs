@@ -1,6 +1,7 @@
 //! The transaction handle through which a critical section accesses shared state and makes choices.
 
 use std::future::poll_fn;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
@@ -44,6 +45,8 @@ use crate::wal::{DeferredNotify, FlushBarrier};
 /// ```
 pub struct Section {
     process: Value,
+    /// The hash of `process`, once it has been needed.
+    process_hash: Option<u64>,
     footprint: Footprint,
     chooser: Chooser,
     watch_set: WatchSet,
@@ -63,6 +66,7 @@ impl Section {
     pub(crate) fn new(process: Value) -> Self {
         Self {
             process,
+            process_hash: None,
             footprint: Footprint::default(),
             chooser: Chooser::default(),
             watch_set: WatchSet::default(),
@@ -86,6 +90,23 @@ impl Section {
     #[must_use]
     pub fn process(&self) -> &Value {
         &self.process
+    }
+
+    /// Returns a hash of [`process`](Self::process), which identifies the sender of a message within a node.
+    pub(crate) fn process_hash(&mut self) -> u64 {
+        *self.process_hash.get_or_insert_with(|| BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.process))
+    }
+
+    /// Returns `true` if a read of an inbox should choose among the senders, because all other attempts have blocked.
+    #[inline]
+    pub(crate) fn is_selective(&self) -> bool {
+        self.chooser.is_selective()
+    }
+
+    /// Records that a read of an inbox could have chosen another message.
+    #[inline]
+    pub(crate) fn allow_selection(&mut self) {
+        self.chooser.allow_selection();
     }
 
     /// Registers `cell` as accessed by this critical section, and returns the section's buffer of uncommitted changes

@@ -179,7 +179,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
         };
         self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
-            Ok(adapt(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?))
+            Ok(adapt(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?.selective()))
         })
     }
 

@@ -3,6 +3,8 @@
 //! Critical sections stage their receives and sends, which take effect when they commit. Code outside sections, such as
 //! the application or a connection, changes the queue directly.
 
+mod selective;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -60,6 +62,8 @@ struct QueueState<M> {
 
 struct QueueEntry<M> {
     content: M,
+    /// The id of the sender. A selective receive keeps the order of the messages that have the same id.
+    sender: u64,
     /// The serialized message, for the write-ahead log. Only a durable queue needs it, and only for a message from a
     /// local sender. It is empty otherwise.
     encoded: Bytes,
@@ -72,15 +76,20 @@ struct QueueEntry<M> {
 }
 
 impl<M> QueueEntry<M> {
-    fn new(content: M) -> Self {
-        Self { content, encoded: Bytes::new(), marks: FlushBarrier::default(), origin: None }
+    fn new(content: M, sender: u64) -> Self {
+        Self { content, sender, encoded: Bytes::new(), marks: FlushBarrier::default(), origin: None }
     }
 }
 
 /// A critical section's uncommitted receives from, and sends to, a queue.
 #[derive(Debug)]
 pub(in crate::resource) struct QueueStaging<M> {
+    /// The number of messages that the section has received.
     taken: usize,
+    /// The positions of those messages that were received selectively. The others are the queue's first messages.
+    selected: Vec<usize>,
+    /// The sender id of the messages in `delivered`.
+    pub(in crate::resource) sender: u64,
     /// The number of messages that had ever been consumed from the queue when this critical section first tried to
     /// receive.
     ///
@@ -106,6 +115,8 @@ impl<M> Default for QueueStaging<M> {
     fn default() -> Self {
         Self {
             taken: 0,
+            selected: Vec::new(),
+            sender: LOCAL_SENDER,
             seen_taken: None,
             seen_end: false,
             awaits: None,
@@ -133,23 +144,19 @@ impl<M> QueueStaging<M> {
 }
 
 impl<M> QueueState<M> {
-    /// Returns the progress that a durable queue must log when its first `count` messages are consumed.
+    /// Returns the progress that a durable queue must log when a section consumes messages.
     ///
     /// The result maps the sender of each of those messages to the highest sequence number consumed from that sender.
-    fn watermarks_after(&self, count: usize) -> persistence::Watermarks {
+    fn watermarks_after(&self, staged: &QueueStaging<M>) -> persistence::Watermarks {
         let (mut last, mut own) = (persistence::Watermarks::new(), self.last.get(&LOCAL_SENDER).copied().unwrap_or(0));
-        for message in self.messages.iter().take(count) {
-            let (sender, number) = match &message.origin {
+        for position in staged.positions() {
+            // Beyond the queued messages, the section consumes messages that it has sent itself.
+            let (sender, number) = match self.messages.get(position).and_then(|message| message.origin.as_ref()) {
                 Some((origin, number)) => (origin.sender(), *number),
                 None => (LOCAL_SENDER, own + 1),
             };
             own += u64::from(sender == LOCAL_SENDER);
             last.insert(sender, number);
-        }
-        // Beyond the queued messages, the section consumes messages that it has sent itself.
-        let behind = count.saturating_sub(self.messages.len()) as u64;
-        if behind > 0 {
-            last.insert(LOCAL_SENDER, own + behind);
         }
         last
     }
@@ -208,8 +215,10 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         last: persistence::Watermarks,
         recovered: impl IntoIterator<Item = (M, Bytes)>,
     ) -> Self {
-        let messages: VecDeque<_> =
-            recovered.into_iter().map(|(m, encoded)| QueueEntry { encoded, ..QueueEntry::new(m) }).collect();
+        let messages: VecDeque<_> = recovered
+            .into_iter()
+            .map(|(m, encoded)| QueueEntry { encoded, ..QueueEntry::new(m, LOCAL_SENDER) })
+            .collect();
         let delivered = last.get(&LOCAL_SENDER).copied().unwrap_or(0) + messages.len() as u64;
         let state = Mutex::new(QueueState { messages, taken: 0, last, delivered });
         Self { core: CellHeader::new(), state, capacity: capacity.max(1), waiters: Waiters::default(), length, store }
@@ -231,11 +240,21 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
 
     /// Receives the next message on behalf of a critical section. Blocks the section if there is no message.
     pub(in crate::resource) fn receive(&self, staged: &mut QueueStaging<M>) -> StepResult<M> {
+        if staged.selected.is_empty() {
+            self.receive_first(staged).map(|(message, _)| message)
+        } else {
+            self.receive_head(staged, 0)
+        }
+    }
+
+    /// Receives the next message for a section that has received none selectively. The flag is `true` if more messages
+    /// are behind it.
+    fn receive_first(&self, staged: &mut QueueStaging<M>) -> StepResult<(M, bool)> {
         let state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
         if let Some(message) = state.messages.get(staged.taken) {
             staged.taken += 1;
-            return Ok(message.content.clone());
+            return Ok((message.content.clone(), staged.taken < state.messages.len() + staged.delivered.len()));
         }
         staged.observe_end(Awaits::Message);
         // The section's own uncommitted messages come after all queued messages.
@@ -244,7 +263,7 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
             Some(message) => {
                 let message = message.clone();
                 staged.taken += 1;
-                Ok(message)
+                Ok((message, false))
             }
             None => Err(Abort::Retry),
         }
@@ -301,9 +320,9 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// notified when the message is consumed.
     ///
     /// The queue's capacity is not checked, because flow control already limits the messages from each remote sender.
-    pub(in crate::resource) fn push(&self, message: M, origin: Arc<dyn MessageOrigin>, number: u64) {
+    pub(in crate::resource) fn push(&self, message: M, sender: u64, origin: Arc<dyn MessageOrigin>, number: u64) {
         let _guard = self.core.outside_change();
-        let message = QueueEntry { origin: Some((origin, number)), ..QueueEntry::new(message) };
+        let message = QueueEntry { origin: Some((origin, number)), ..QueueEntry::new(message, sender) };
         let mut state = self.state.lock();
         state.messages.push_back(message);
         let length = state.messages.len();
@@ -314,12 +333,17 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// Sends a message without waiting, or returns the message as `Err` if the queue is full. This method is for code
     /// that runs outside critical sections.
     pub(in crate::resource) fn try_push(&self, message: M) -> Result<(), M> {
+        self.try_push_from(message, LOCAL_SENDER)
+    }
+
+    /// Like [`try_push`](Self::try_push), for a message from the node `sender`.
+    pub(in crate::resource) fn try_push_from(&self, message: M, sender: u64) -> Result<(), M> {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         if state.messages.len() >= self.capacity {
             return Err(message);
         }
-        state.messages.push_back(QueueEntry::new(message));
+        state.messages.push_back(QueueEntry::new(message, sender));
         let length = state.messages.len();
         drop(state);
         self.changed(length);
@@ -400,7 +424,7 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
         let mut delta = store.delta();
         let state = self.state.lock();
         (state.delivered + 1..).zip(&staged.encoded).for_each(|(number, message)| delta.sent(number, message));
-        state.watermarks_after(staged.taken).into_iter().for_each(|(sender, number)| delta.taken(sender, number));
+        state.watermarks_after(staged).into_iter().for_each(|(sender, number)| delta.taken(sender, number));
         Some((store.wal().clone(), delta.into_entry()))
     }
 
@@ -414,7 +438,7 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             let mut state = self.state.lock();
             let marks = std::mem::take(&mut staged.marks);
             if let Some(store) = self.store.as_ref().filter(|_| changed) {
-                let watermarks = state.watermarks_after(staged.taken);
+                let watermarks = state.watermarks_after(staged);
                 state.last.extend(watermarks);
                 state.delivered += staged.encoded.len() as u64;
                 store.mark_stored();
@@ -423,14 +447,14 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
                 let mut encoded = staged.encoded.drain(..);
                 for content in staged.delivered.drain(..) {
                     let encoded = encoded.next().unwrap_or_default();
-                    state.messages.push_back(QueueEntry { content, encoded, marks: marks.clone(), origin: None });
+                    let entry = QueueEntry::new(content, staged.sender);
+                    state.messages.push_back(QueueEntry { encoded, marks: marks.clone(), ..entry });
                 }
             }
-            for (origin, number) in state.messages.range(..staged.taken).filter_map(|message| message.origin.as_ref()) {
+            for (origin, number) in staged.positions().filter_map(|position| state.messages[position].origin.as_ref()) {
                 origin.on_consumed(*number, &marks);
             }
-            (0..staged.taken).for_each(|_| drop(state.messages.pop_front()));
-            state.taken += staged.taken as u64;
+            state.remove_taken(staged);
             state.messages.len()
         };
         if changed {

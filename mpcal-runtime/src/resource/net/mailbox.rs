@@ -238,11 +238,13 @@ impl<T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static> Message fo
 /// ```
 pub struct Mailboxes<K: Data, M: Message> {
     inner: Arc<MailboxesInner<K, M>>,
+    /// `true` if a read may take the oldest message of any sender, as in the standard links.
+    is_selective: bool,
 }
 
 impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone() }
+        Self { inner: self.inner.clone(), is_selective: self.is_selective }
     }
 }
 
@@ -328,7 +330,16 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         let inboxes = indices.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
         let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
         let routes = Arc::new(Routes::new(Peers::new(), BTreeSet::new(), None));
-        Self { inner: Arc::new(MailboxesInner { inboxes, routes, address: None, delivery, _tasks: Arc::default() }) }
+        Self::new(MailboxesInner { inboxes, routes, address: None, delivery, _tasks: Arc::default() })
+    }
+
+    fn new(inner: MailboxesInner<K, M>) -> Self {
+        Self { inner: Arc::new(inner), is_selective: false }
+    }
+
+    /// Returns a handle whose reads fall back to other senders if a step rejects the first message.
+    pub(crate) fn selective(self) -> Self {
+        Self { is_selective: true, ..self }
     }
 
     /// Returns the address that this node listens on, or `None` if there is no listener.
@@ -377,6 +388,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         }
     }
 
+    /// Reads the oldest message of any one sender.
+    pub(crate) fn read_any(&self, section: &mut Section, index: &K) -> StepResult<M> {
+        self.inbox(index)?.receive_from_any(section)
+    }
+
     pub(in crate::resource) fn inbox(&self, index: &K) -> StepResult<&Arc<Queue<M>>> {
         let missing = || {
             let name = index.to_value();
@@ -392,6 +408,9 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
     type Write = M;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<M> {
+        if self.is_selective {
+            return self.read_any(section, index);
+        }
         let inbox = self.inbox(index)?;
         inbox.receive(section.stage(inbox))
     }
@@ -402,7 +421,10 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
                 let encoded = wire::encode(&value);
                 return inbox.deliver_durable(section.stage(inbox), value, encoded);
             }
-            return match inbox.deliver(section.stage(inbox), value) {
+            let sender = section.process_hash();
+            let staged = section.stage(inbox);
+            staged.sender = sender;
+            return match inbox.deliver(staged, value) {
                 Err(Abort::Retry) if !self.inner.delivery.is_reliable() => Ok(()),
                 other => other,
             };

@@ -153,7 +153,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         }
         let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
         tasks.lock().spawn(host::task(follow));
-        Ok(Mailboxes { inner: Arc::new(MailboxesInner { inboxes, routes, address, delivery, _tasks: tasks }) })
+        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, delivery, _tasks: tasks }))
     }
 }
 

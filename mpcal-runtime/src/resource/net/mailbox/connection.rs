@@ -73,6 +73,8 @@ pub(super) struct Connection<'n, M> {
     writer: Writer,
     /// Encoded frames that have not been written to the socket yet.
     out: BytesMut,
+    /// The id under which the inboxes keep the peer's messages in order.
+    sender: u64,
     /// The receiving half, or `None` if the peer sends no messages over this connection.
     incoming: Option<ReceiveHalf>,
     /// The sending half, or `None` if this node sends no messages over this connection.
@@ -202,6 +204,7 @@ impl<'n, M: Message> Connection<'n, M> {
             reader,
             writer: handshake.writer,
             out: BytesMut::new(),
+            sender: remote.sender(),
             incoming,
             outgoing,
             heartbeat_timer: sleep(endpoint.config.heartbeat),
@@ -341,7 +344,9 @@ impl<'n, M: Message> Connection<'n, M> {
         let source = &session.sources[position];
         if !config.delivery.is_reliable() {
             // With relaxed delivery, a full inbox drops the message.
-            session.if_current(number, |_| source.arrive_relaxed(sequence).then(|| inbox.try_push(message)));
+            session.if_current(number, |_| {
+                source.arrive_relaxed(sequence).then(|| inbox.try_push_from(message, self.sender))
+            });
             return Ok(());
         }
         if self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
@@ -353,7 +358,7 @@ impl<'n, M: Message> Connection<'n, M> {
         let arrival = session.if_current(number, |_| {
             let arrival = source.arrive(sequence, config.inbox_capacity.max(1) as u64);
             if arrival == Arrival::Next {
-                inbox.push(message, source.clone(), sequence);
+                inbox.push(message, self.sender, source.clone(), sequence);
             }
             arrival
         });

@@ -14,6 +14,7 @@
 //!
 //! Postcard encodes fields and variants by position, so their order is part of the protocol and their names are not.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io;
 
 use bytes::{BufMut, BytesMut};
@@ -133,6 +134,14 @@ pub(super) struct PeerInfo {
     pub(super) max_frame: u32,
     /// The mailboxes that the node hosts. Each is given by its serialized index, the `i` in a model's `network[i]`.
     pub(super) mailboxes: Vec<Vec<u8>>,
+}
+
+impl PeerInfo {
+    /// Returns an id under which an inbox keeps this node's messages in order. It stays the same when the node restarts.
+    pub(super) fn sender(&self) -> u64 {
+        let hash = || BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.mailboxes);
+        self.incarnation.map_or_else(hash, |incarnation| incarnation.identity)
+    }
 }
 
 /// A receiver's report of how many of a sender's messages one inbox has received and consumed. After a reconnect, the

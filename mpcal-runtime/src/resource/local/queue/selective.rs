@@ -1,0 +1,86 @@
+//! Selective receive: taking the oldest message of any one sender, instead of the queue's first message.
+//!
+//! The standard links of a model let a read choose its sender. If a step rejects the first message, the real inbox must
+//! offer the other senders' messages too, or the process would block where the model does not. A section receives
+//! selectively only after all its ordinary attempts have blocked, so other reads pay nothing for it.
+
+use std::sync::Arc;
+
+use smallvec::SmallVec;
+
+use super::{Queue, QueueStaging, QueueState};
+use crate::base::error::{Abort, StepResult};
+use crate::txn::section::Section;
+use crate::txn::wait_list::Awaits;
+
+impl<M> QueueStaging<M> {
+    /// Returns the positions of the messages that the section consumes, in the order in which it received them.
+    /// Positions beyond the queued messages are those of the section's own uncommitted messages.
+    pub(super) fn positions(&self) -> impl Iterator<Item = usize> + '_ {
+        (0..self.taken - self.selected.len()).chain(self.selected.iter().copied())
+    }
+
+    fn has_taken(&self, position: usize) -> bool {
+        position < self.taken - self.selected.len() || self.selected.contains(&position)
+    }
+}
+
+impl<M> QueueState<M> {
+    /// Returns the position of each sender's oldest message that the section has not received yet, oldest first.
+    fn heads(&self, staged: &QueueStaging<M>) -> SmallVec<[usize; 8]> {
+        let own = staged.delivered.iter().map(|_| staged.sender);
+        let senders = self.messages.iter().map(|message| message.sender).chain(own);
+        let mut seen = std::collections::BTreeSet::new();
+        let is_head = |(position, sender): &(usize, u64)| !staged.has_taken(*position) && seen.insert(*sender);
+        senders.enumerate().filter(is_head).map(|(position, _)| position).collect()
+    }
+
+    /// Removes the messages that a committing section has consumed.
+    pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging<M>) {
+        staged.selected.sort_unstable();
+        staged.selected.iter().rev().for_each(|position| drop(self.messages.remove(*position)));
+        (staged.selected.len()..staged.taken).for_each(|_| drop(self.messages.pop_front()));
+        self.taken += staged.taken as u64;
+    }
+}
+
+impl<M: Clone + Send + Sync + 'static> Queue<M> {
+    /// Receives the oldest message of any one sender. Blocks the section if there is no message.
+    pub(in crate::resource) fn receive_from_any(self: &Arc<Self>, section: &mut Section) -> StepResult<M> {
+        if section.is_selective() {
+            let staged = section.stage(self);
+            let count = self.state.lock().heads(staged).len();
+            let choice = section.either(count.max(1));
+            let staged = section.stage(self);
+            // The choice ranges over the senders seen here, so a new sender must wake a section that blocks.
+            staged.awaits = Some(Awaits::Change);
+            return self.receive_head(staged, choice);
+        }
+        let staged = section.stage(self);
+        let (message, has_more) = self.receive_first(staged)?;
+        if has_more {
+            section.allow_selection();
+        }
+        Ok(message)
+    }
+
+    /// Receives the message at index `choice` among the senders' oldest messages.
+    pub(super) fn receive_head(&self, staged: &mut QueueStaging<M>, choice: usize) -> StepResult<M> {
+        let state = self.state.lock();
+        staged.seen_taken.get_or_insert(state.taken);
+        let Some(&position) = state.heads(staged).get(choice) else {
+            staged.observe_end(Awaits::Message);
+            return Err(Abort::Retry);
+        };
+        let message = match state.messages.get(position) {
+            Some(message) => message.content.clone(),
+            None => {
+                staged.observe_end(Awaits::Change);
+                staged.delivered[position - state.messages.len()].clone()
+            }
+        };
+        staged.taken += 1;
+        staged.selected.push(position);
+        Ok(message)
+    }
+}
