@@ -26,6 +26,7 @@
 mod findings;
 mod interface;
 mod pairing;
+mod processes;
 mod resolution;
 
 use self::interface::{declares_storage, items, Item};
@@ -169,7 +170,14 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
             let [old_constants, new_constants] = [(&layouts[0], old_typed), (&layouts[1], new_typed)]
                 .map(|(layouts, typed)| layouts.of_constants(declares_storage(&typed.model)));
             comparison.findings.extend(findings::of_constants(&old_constants, &new_constants));
+            if knows_storage {
+                comparison.findings.extend(findings::of_defaults(&old_constants, &new_constants));
+            }
             comparison.findings.extend(findings::of_name(&old_typed.model, &new_typed.model, name_span));
+        }
+        if knows_storage {
+            let found = processes::findings((&old_typed.model, old_sources), (&new_typed.model, new_sources));
+            comparison.findings.extend(found);
         }
         comparison.findings.sort_by_key(|finding| finding.area);
         comparison

@@ -58,6 +58,20 @@ pub(super) fn of_constants(old: &[(&Constant, Layout)], new: &[(&Constant, Layou
     Some(of_handshake(&constant.name, message, version, constant.span).help(help))
 }
 
+/// Explains each constant whose value in the configuration has changed. That value is a generated node's default.
+pub(super) fn of_defaults(old: &[(&Constant, Layout)], new: &[(&Constant, Layout)]) -> Vec<Finding> {
+    let differs =
+        |after: &Constant| old.iter().any(|(before, _)| before.name == after.name && before.given != after.given);
+    let explain = |Constant { name, span, .. }: &Constant| {
+        let message = format!(
+            "the configuration gives `{name}` another value, and nodes whose constants differ refuse each other"
+        );
+        let finding = Finding { impact: Impact::Conditional, ..of_handshake(name, message, Version::New, *span) };
+        finding.help(format!("set it under `[constants]` in the cluster file, and pass `--ignore {name}`"))
+    };
+    new.iter().map(|(constant, _)| *constant).filter(|constant| differs(constant)).map(explain).collect()
+}
+
 /// Explains why nodes would refuse each other because the model, whose name is at `span`, is renamed.
 pub(super) fn of_name(old: &Model, new: &Model, span: Span) -> Option<Finding> {
     let message =

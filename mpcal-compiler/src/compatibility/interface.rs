@@ -110,7 +110,9 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
         let indices = sides.indices.iter().map(|index| layouts.of(index)).collect();
         Item { area, name, keys, span: declaration.span, role, is_declared, indices, values, is_divided }
     };
-    let instances: Vec<_> = model.processes.iter().filter(|process| process.archetype.index() == n).collect();
+    let mut instances: Vec<_> = model.processes.iter().filter(|process| process.archetype.index() == n).collect();
+    // A generated deployment does not run plain processes.
+    instances.retain(|process| !declares_storage(model) || model.is_instance(process));
     if instances.is_empty() && !declares_storage(model) {
         // Without an instance, nothing says whether the parameter is mapped.
         found.push(item(Area::Wire, Role::Messages(None), false, parameter, ""));
@@ -127,7 +129,10 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
         };
         let role = Role::Messages(mapping.standard);
         match mapping.standard {
-            None => found.push(item(Area::Wire, role, false, variable, &mapping.name)),
+            None => {
+                found.push(item(Area::Wire, role, false, variable, &mapping.name));
+                found.extend(is_durable.then(|| item(Area::Storage, role, true, variable, "")));
+            }
             Some(Standard::ReliableLink | Standard::BoundedLink | Standard::LossyLink | Standard::ReorderingLink) => {
                 found.push(item(Area::Wire, role, true, variable, ""));
             }

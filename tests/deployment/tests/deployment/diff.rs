@@ -205,5 +205,48 @@ fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
         &[("receipts := account[self]", "receipts := account[order.to]")],
         &["Storage Breaking at account: `account` was stored by entry and is now stored as one value"],
     );
+    check(&[("(branch \\in", "(office \\in")], &["Storage Conditional at branch: the process `branch` is removed or"]);
+    check(&[("== 1..3", "== 2..4")], &["Storage Conditional at branch: the ids of `branch` may have changed"]);
+    check(&[("== 1..3", "== 1 .. 3")], &[]);
     check(&[("--mpcal Branches", "--mpcal Bank")], &["Wire Breaking at Bank: the model is renamed"]);
+}
+
+/// Returns the messages of the findings about two versions, each of which is a text and a configuration.
+fn messages(versions: [(&str, &str); 2]) -> Vec<String> {
+    let [old, new] = versions.map(|(text, configuration)| {
+        let directory = tempfile::tempdir().unwrap();
+        let module = format!("---- MODULE m ----\nEXTENDS Naturals, Sequences, TLC\nCONSTANT N\n(* {text} *)\n====");
+        std::fs::write(directory.path().join("m.tla"), module).unwrap();
+        std::fs::write(directory.path().join("m.cfg"), configuration).unwrap();
+        mpcal_build::Config::new().compilation(&directory.path().join("m.tla")).unwrap()
+    });
+    let comparison = compare(&old, &new, &Scope::default()).unwrap_or_else(|| panic!("{}", new.report(false)));
+    comparison.findings.into_iter().filter(|finding| finding.impact != Impact::Safe).map(|f| f.message).collect()
+}
+
+#[test]
+fn edits_that_leave_the_types_of_plain_variables_alone_are_reported() {
+    let text = "--mpcal M {
+        import ReliableLink, Call;
+        mapping macro Disk { read { yield $variable; } write { yield $value; } }
+        archetype A(ref net[_], ref x[_], ref disk, ref scan) variable i = 1; {
+          a: net[1] := N; x[self] := 1; disk := [size |-> 1]; scan := 1; }
+        variables net = [n \\in {1} |-> <<>>]; calls = <<>>; budget = 0;
+          \\* @durable
+          x = [n \\in {1} |-> 0];
+          \\* @durable
+          d = [size |-> 0];
+        process (p = 1) == instance A(ref net[_], ref x[_], ref d, ref calls)
+          mapping net[_] via ReliableLink mapping d via Disk mapping calls via Call(ref budget, {1});
+        process (auditor = 2) { audit: with (n \\in {1}) { await x[n] = 1; }; }
+    }";
+    let check = |edited: &str, configuration, expected: &str| {
+        let found = messages([(text, "CONSTANT N = 1"), (edited, configuration)]);
+        assert!(found.iter().any(|message| message.contains(expected)), "{expected}: {found:#?}");
+    };
+    assert_eq!(messages([(text, "CONSTANT N = 1"); 2]), [""; 0]);
+    check(text, "CONSTANT N = 2", "gives `N` another value");
+    check(&text.replace("x[self]", "i := self; x[i]"), "CONSTANT N = 1", "is now stored as one value");
+    check(&text.replace("size", "length"), "CONSTANT N = 1", "no stored record converts");
+    check(&text.replace("scan", "check"), "CONSTANT N = 1", "has no call `scan`");
 }
