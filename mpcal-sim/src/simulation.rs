@@ -229,7 +229,7 @@ pub enum Failure {
     /// An invariant was violated. The fields are the invariant's name and a description of the violation.
     #[error("invariant {0} is violated: {1}")]
     Invariant(String, String),
-    /// An invariant could not be evaluated, so the run proves nothing. The field gives the reason.
+    /// An invariant could not be evaluated, or an upgrade did not take place, so the run proves nothing. The field gives the reason.
     #[error("{0}")]
     Unchecked(String),
     /// The workload returned an error or panicked. The field is the error message.
@@ -493,6 +493,12 @@ impl Simulation {
             () = async { world.inject_faults(&plan, &upgrades, end).await; sleep(recovery_timeout).await } => Err(Failure::NoProgress(recovery_timeout)),
         };
         let simulated = world.elapsed();
+        let outcome = match upgrades.iter().find(|upgrade| upgrade.at + upgrade.downtime > simulated) {
+            Some(Upgrade { node, .. }) if outcome.is_ok() => Err(Failure::Unchecked(format!(
+                "the workload finished before {node} was upgraded: let it wait for `World::healed`"
+            ))),
+            _ => outcome,
+        };
         plan.0.retain(|(at, _)| *at <= simulated);
         upgrades.retain(|upgrade| upgrade.at <= simulated);
         fault_indices.retain(|index| times[*index] <= simulated);

@@ -9,7 +9,7 @@ use std::future::{pending, Future};
 use std::sync::Arc;
 
 use mpcal_runtime::deploy::wiring::Wiring;
-use mpcal_runtime::deploy::{self, BoxError, Cluster, Deployment, NodeHandle, ProcessHandle};
+use mpcal_runtime::deploy::{self, BoxError, Cluster, Deployment, NodeHandle, NodeSpec, ProcessHandle, Settings};
 use mpcal_runtime::host::Boxed;
 use tokio::sync::watch;
 
@@ -31,6 +31,10 @@ type AnyNode = Arc<dyn Any + Send + Sync>;
 #[derive(Clone)]
 pub struct SimulatedCluster {
     names: Arc<[String]>,
+    /// The layout and the settings with which the nodes were deployed.
+    layout: Arc<(Vec<NodeSpec>, Settings)>,
+    /// The constants with which the nodes were deployed.
+    constants: Arc<dyn Any + Send + Sync>,
     /// The nodes that are up, by name.
     running: Arc<watch::Sender<BTreeMap<String, AnyNode>>>,
 }
@@ -71,7 +75,10 @@ impl Simulation {
         cluster: &Cluster<M::Constants>,
     ) -> SimulatedCluster {
         let names = cluster.names().map(str::to_owned).collect();
-        let simulated = SimulatedCluster { names, running: Arc::new(watch::Sender::new(BTreeMap::new())) };
+        let (layout, constants) =
+            (Arc::new((cluster.nodes.clone(), cluster.settings.clone())), cluster.constants.clone());
+        let simulated =
+            SimulatedCluster { names, layout, constants, running: Arc::new(watch::Sender::new(BTreeMap::new())) };
         for name in cluster.names() {
             self.node(name, simulated.program(deployment, cluster, name));
         }
@@ -81,14 +88,19 @@ impl Simulation {
     /// Replaces the program of each node of `simulated` with `deployment`, in a [rolling upgrade](Self::upgrade). The
     /// new deployment may be that of another version of the model: its nodes have the setting `accept_other_versions`.
     ///
+    /// The nodes keep their layout and settings. They also keep their constants if the model is the same.
+    ///
     /// # Panics
-    /// In the cases of [`deploy`](Self::deploy), or if the two deployments have different nodes.
+    /// In the cases of [`deploy`](Self::deploy).
     pub fn upgrade_deployment<M: Wiring>(
         &mut self,
         simulated: &SimulatedCluster,
         deployment: &Deployment<M>,
     ) -> &mut Self {
-        self.upgrade_cluster(simulated, deployment, &default_layout(deployment))
+        let mut cluster = default_layout(deployment);
+        (cluster.nodes, cluster.settings) = (*simulated.layout).clone();
+        cluster.constants = simulated.constants.clone().downcast().unwrap_or(cluster.constants);
+        self.upgrade_cluster(simulated, deployment, &cluster)
     }
 
     /// Upgrades the nodes of `simulated` like [`upgrade_deployment`](Self::upgrade_deployment), to the layout and

@@ -74,6 +74,9 @@ struct Observer {
     ghosts: Ghosts,
     /// The reads and writes of the step that is being reported.
     effects: StepEffects,
+    /// The upgraded nodes that have not started an observed process again. The flag is `true` if the node has started
+    /// another archetype.
+    upgraded: BTreeMap<String, bool>,
 }
 
 /// A piece of the model's state that a predicate can read.
@@ -166,6 +169,7 @@ impl Observer {
             accessed: BTreeMap::new(),
             ghosts,
             effects: StepEffects::default(),
+            upgraded: BTreeMap::new(),
         })
     }
 
@@ -364,7 +368,11 @@ impl Observer {
 
 impl Observe for Observer {
     fn start(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
-        let Some(n) = self.find(archetype)? else { return Ok(()) };
+        let Some(n) = self.find(archetype)? else {
+            self.upgraded.entry(node.to_owned()).and_modify(|has_started| *has_started = true);
+            return Ok(());
+        };
+        self.upgraded.remove(node);
         let shared = self.shared.clone();
         for parameter in shared.program.refs(&shared.first[n]).filter(|parameter| !parameter.is_mapped) {
             let variable = ObservedVariable::behind(&parameter, n);
@@ -407,6 +415,12 @@ impl Observe for Observer {
     fn end(&self) -> Result<(), Failure> {
         if self.evaluations.iter().all(Option::is_none) {
             return Err(Failure::Unchecked(format!("no process of {} has taken a step", self.shared.program.name())));
+        }
+        if let Some((node, _)) = self.upgraded.iter().find(|(_, has_started)| **has_started) {
+            let model = self.shared.program.name();
+            return Err(Failure::Unchecked(format!(
+                "since its upgrade, {node} runs no archetype of {model}: keep the archetypes' names in both versions"
+            )));
         }
         // Nodes can start at any time, so a variable that no node supplies can be detected only at the end of the run.
         self.accessed.iter().try_for_each(|(variable, index)| {
@@ -455,7 +469,10 @@ impl Observe for Observer {
         self.ghosts.settle(last, true);
     }
 
-    fn upgrade(&mut self, _: &str) {
+    fn upgrade(&mut self, node: &str) {
+        if self.nodes.values().any(|own| own == node) {
+            self.upgraded.insert(node.to_owned(), false);
+        }
         self.ghosts.has_upgrades = true;
     }
 }

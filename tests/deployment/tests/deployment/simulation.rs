@@ -155,6 +155,43 @@ fn a_rolling_upgrade_adds_fields_without_losing_money() {
     });
 }
 
+#[test]
+fn an_upgrade_keeps_the_clusters_data_and_must_take_place() {
+    let run = |waits: bool| {
+        let mut simulation = Simulation::new(1);
+        let layout = branches::deployment().loopback(7000).unwrap().data("elsewhere");
+        let cluster = simulation.deploy_cluster(&branches::deployment(), &layout);
+        simulation.upgrade_deployment(&cluster, &branches::deployment());
+        let workload = |world: World| async move {
+            if waits {
+                let paid = pay(&cluster, 1, 2, 1).await;
+                world.healed().await;
+                cluster.process::<branches::BranchHandle>(1).await;
+                assert_eq!((paid, pay(&cluster, 1, 1, 0).await), (Some(99), Some(99)));
+            }
+            io::Result::Ok(())
+        };
+        simulation.faults(Faults::none()).run(workload).outcome
+    };
+    assert_eq!(run(true), Ok(()));
+    assert!(matches!(run(false), Err(Failure::Unchecked(message)) if message.contains("before branch-")));
+}
+
+#[test]
+fn an_upgrade_to_other_archetypes_cannot_be_checked() {
+    let (model, mut simulation) = (bank_model(1000, "Conserved"), Simulation::new(1));
+    let cluster = simulation.deploy(&branches::deployment());
+    let other = patrol::deployment().call_archive(|_| async { Ok(true) });
+    let layout = other.loopback(7100).unwrap();
+    simulation.upgrade_at(SECOND, "branch-3", move || other.run_node(&layout, "guard"));
+    let run = simulation.faults(Faults::none()).invariants_of(&model).run(|_| async move {
+        pay(&cluster, 1, 2, 1).await;
+        sleep(2 * SECOND).await;
+        io::Result::Ok(())
+    });
+    assert!(matches!(run.outcome, Err(Failure::Unchecked(message)) if message.contains("runs no archetype")));
+}
+
 fn patrol(invariants: &str, seed: u64) -> Run<()> {
     let model = interpreted(include_str!("../../models/patrol.tla"), &format!("INVARIANTS {invariants}"));
     let (deployment, mut simulation) =
