@@ -97,14 +97,18 @@ fn durable_mailboxes_refine_durable_link_across_crashes() {
 }
 
 #[test]
+fn reliable_mailboxes_do_not_refine_durable_link_across_crashes() {
+    assert_fails(test::<DurableLinkOverDurable>(0).with_crashes().cases(300).try_nodes(reliable), "does not refine");
+}
+
+#[test]
 fn lossy_mailboxes_refine_lossy_link_across_crashes() {
     assert_passes(test::<LossyLinkOverLossy>(AMPLE).with_crashes().check_nodes(lossy));
 }
 
 #[test]
-#[ignore = "slow: the search tries each loss, duplicate and reordering"]
 fn lossy_mailboxes_refine_reordering_link() {
-    assert_passes(test::<ReorderingLinkOverReordering>(AMPLE).check_nodes(lossy));
+    assert_passes(test::<ReorderingLinkOverReordering>(AMPLE).one_access_per_step().check_nodes(lossy));
 }
 
 #[test]
