@@ -250,10 +250,15 @@ pub fn task<F: Future>(task: F) -> Within<F> {
     Within { host: current(), task: Box::pin(task) }
 }
 
+/// Like [`task`], but erases the future's type, so that tokio's task machinery is compiled only once.
+pub(crate) fn boxed_task(future: impl Future<Output = ()> + Send + 'static) -> Within<Boxed<()>> {
+    task(Box::pin(future))
+}
+
 /// Spawns a task that inherits the current task's host.
 #[allow(clippy::disallowed_methods, reason = "the wrapper lets the host schedule the task")]
 pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
-    tokio::spawn(task(future)).abort_handle()
+    tokio::spawn(boxed_task(future)).abort_handle()
 }
 
 /// Runs blocking or long-running `work` in the background on the current host. See [`Host::run_apart`].

@@ -67,10 +67,11 @@ mod world;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::{Checked, Moment};
 use std::any::Any;
+use std::cell::Cell;
 use std::fmt::Display;
 use std::future::{poll_fn, Future};
 use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::pin::pin;
+use std::pin::{pin, Pin};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
@@ -419,6 +420,20 @@ impl Simulation {
         &mut self,
         workload: impl FnOnce(World) -> F,
     ) -> Run<T> {
+        // The workload's types are erased, so that the simulator is compiled once and not for each test.
+        let output = Cell::new(None);
+        let run = self.run_erased(Box::new(|world| {
+            let (workload, output) = (workload(world), &output);
+            Box::pin(async move {
+                workload.await.map(|value| output.set(Some(value))).map_err(|error| format!("{error:#}"))
+            })
+        }));
+        let Run { seed, plan, upgrades, fault_indices, outcome, trace, simulated, elapsed } = run;
+        let outcome = outcome.map(|()| output.take().expect("a run succeeds only if its workload has returned"));
+        Run { seed, plan, upgrades, fault_indices, outcome, trace, simulated, elapsed }
+    }
+
+    fn run_erased(&mut self, workload: Workload<'_>) -> Run<()> {
         let (start, simulation) = (Instant::now(), std::mem::replace(self, Self::new(self.seed)));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         let mut run = runtime.expect("the tokio runtime can be built").block_on(simulation.execute(workload));
@@ -428,10 +443,7 @@ impl Simulation {
 
     /// Generates the fault plan, starts the nodes, and polls the workload until it finishes, a check fails or the
     /// recovery timeout expires.
-    async fn execute<T, E: Display, F: Future<Output = Result<T, E>>>(
-        self,
-        workload: impl FnOnce(World) -> F,
-    ) -> Run<T> {
+    async fn execute(self, workload: Workload<'_>) -> Run<()> {
         let Self {
             seed,
             only,
@@ -483,7 +495,7 @@ impl Simulation {
         let life = SimulatedHost::new(world.clone(), world.workload_id(), std::sync::Arc::default());
         let mut workload = pin!(within(life, workload(world.clone())));
         let workload = poll_fn(|cx| match catch_panic(|| workload.as_mut().poll(cx)) {
-            Ok(polled) => polled.map_err(|error| format!("{error:#}")),
+            Ok(polled) => polled,
             Err(panic) => Poll::Ready(Err(format!("the workload failed: {panic}"))),
         });
         let outcome = tokio::select! {
@@ -505,6 +517,9 @@ impl Simulation {
         Run { seed, plan, upgrades, fault_indices, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
     }
 }
+
+/// A workload whose types are erased.
+type Workload<'w> = Box<dyn FnOnce(World) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'w>> + 'w>;
 
 /// Erases the types of a node's program.
 fn node_factory<F, E>(mut start: impl FnMut() -> F + Send + 'static) -> NodeFactory

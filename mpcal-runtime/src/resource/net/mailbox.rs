@@ -69,6 +69,7 @@ mod builder;
 mod connection;
 mod endpoint;
 mod handshake;
+mod inbox;
 mod incarnations;
 mod link;
 mod notify;
@@ -249,8 +250,9 @@ impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
 }
 
 struct MailboxesInner<K: Data, M: Message> {
-    inboxes: BTreeMap<K, Arc<Queue<M>>>,
-    routes: Arc<Routes<K, M>>,
+    /// The local inboxes, sorted by index.
+    inboxes: Vec<(K, Arc<Queue<M>>)>,
+    routes: Arc<Routes<K>>,
     address: Option<SocketAddr>,
     delivery: Delivery,
     /// The listener and connection tasks, which are aborted when this field is dropped.
@@ -327,9 +329,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Creates volatile mailboxes that are all on this node, without opening a socket.
     #[must_use]
     pub fn local(indices: impl IntoIterator<Item = K>, config: &MailboxConfig) -> Self {
-        let inboxes = indices.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
+        let mut sorted = BTreeSet::new();
+        sorted.extend(indices);
+        let inboxes = sorted.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
         let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
-        let routes = Arc::new(Routes::new(Peers::new(), BTreeSet::new(), None));
+        let routes = Arc::new(Routes::new::<M>(Peers::new(), BTreeSet::new(), None));
         Self::new(MailboxesInner { inboxes, routes, address: None, delivery, _tasks: Arc::default() })
     }
 
@@ -382,10 +386,15 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Waits for the next message in a local inbox, and never completes if `index` is not local. This method is for
     /// code that runs outside critical sections.
     pub(crate) async fn take(&self, index: &K) -> M {
-        match self.inner.inboxes.get(index) {
+        match self.local_inbox(index) {
             Some(inbox) => inbox.take().await,
             None => std::future::pending().await,
         }
+    }
+
+    fn local_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
+        let inboxes = &self.inner.inboxes;
+        inboxes.binary_search_by(|(own, _)| own.cmp(index)).ok().map(|position| &inboxes[position].1)
     }
 
     /// Reads the oldest message of any one sender.
@@ -398,7 +407,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             let name = index.to_value();
             Error::Resource(format!("cannot read mailbox {name}: it is not on this node; list it as a local mailbox"))
         };
-        Ok(self.inner.inboxes.get(index).ok_or_else(missing)?)
+        Ok(self.local_inbox(index).ok_or_else(missing)?)
     }
 }
 
@@ -416,7 +425,7 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
     }
 
     fn write(&mut self, section: &mut Section, index: &K, value: M) -> StepResult<()> {
-        if let Some(inbox) = self.inner.inboxes.get(index) {
+        if let Some(inbox) = self.local_inbox(index) {
             if self.inner.delivery == Delivery::Durable {
                 let encoded = wire::encode(&value);
                 return inbox.deliver_durable(section.stage(inbox), value, encoded);

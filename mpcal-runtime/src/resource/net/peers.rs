@@ -114,8 +114,11 @@ impl<K: fmt::Debug> fmt::Debug for Peers<K> {
 
 impl<K: Ord> FromIterator<(K, Address)> for Peers<K> {
     fn from_iter<I: IntoIterator<Item = (K, Address)>>(entries: I) -> Self {
+        // `collect` would compile a sorting function for each type of iterator.
+        let mut addresses = BTreeMap::new();
+        addresses.extend(entries);
         Self(Arc::new(Book {
-            addresses: Mutex::new(entries.into_iter().collect()),
+            addresses: Mutex::new(addresses),
             version: AtomicU64::new(0),
             changed: Waiters::default(),
         }))

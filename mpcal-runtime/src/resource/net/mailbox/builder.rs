@@ -1,6 +1,6 @@
 //! The builder that opens a set of mailboxes and starts its tasks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::marker::PhantomData;
 use std::sync::atomic::AtomicUsize;
@@ -124,15 +124,15 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         let book = peers.to_map();
-        let routes = Arc::new(Routes::new(peers, local.clone(), log));
+        let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log));
         routes.open_outboxes(&book, &config)?;
         let inbox = |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
-        let inboxes: BTreeMap<K, Arc<Queue<M>>> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
+        let inboxes: Vec<(K, Arc<Queue<M>>)> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
         // This writes to the log, so it comes after everything that can refuse stored messages.
         let incarnations = routes.log().map(Incarnations::next).transpose()?;
         let endpoint = Arc::new(Endpoint {
             session: host::unique()?,
-            inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone())).collect(),
+            inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone() as _)).collect(),
             links: Mutex::default(),
             members: Arc::default(),
             sessions: Mutex::default(),
@@ -149,10 +149,10 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         routes.link(&book, &endpoint, &tasks);
         if let Some(listener) = listener {
             listener.reserve_for(&endpoint.members);
-            tasks.lock().spawn(host::task(endpoint.clone().listen(listener)));
+            tasks.lock().spawn(host::boxed_task(endpoint.clone().listen(listener)));
         }
         let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
-        tasks.lock().spawn(host::task(follow));
+        tasks.lock().spawn(host::boxed_task(follow));
         Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, delivery, _tasks: tasks }))
     }
 }

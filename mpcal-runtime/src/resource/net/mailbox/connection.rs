@@ -20,12 +20,12 @@ use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
 use super::endpoint::Endpoint;
 use super::handshake::Handshake;
+use super::inbox::{Envelope, SUPERSEDED};
 use super::outbox::{Outbox, Peer, SendStatus};
 use super::schema::Translator;
-use super::session::{Arrival, ReceiverSession};
+use super::session::ReceiverSession;
 use super::transport::{Reader, Writer};
 use super::wire::{self, violation, Frame, PeerInfo, ResumePoint};
-use super::Message;
 use crate::host::{now, sleep, Sleep};
 use crate::wal::FlushBarrier;
 
@@ -63,12 +63,9 @@ const MISSED_HEARTBEATS: u32 = 3;
 /// a longer interval is reduced to this value.
 const MAX_PEER_HEARTBEAT: Duration = Duration::from_secs(300);
 
-/// The error message with which a connection is closed after the same remote process has opened a newer connection.
-const SUPERSEDED: &str = "connection superseded by a newer one from the same peer";
-
 /// An established connection between two nodes.
-pub(super) struct Connection<'n, M> {
-    endpoint: &'n Endpoint<M>,
+pub(super) struct Connection<'n> {
+    endpoint: &'n Endpoint,
     reader: FramedRead<Reader, LengthDelimitedCodec>,
     writer: Writer,
     /// Encoded frames that have not been written to the socket yet.
@@ -78,7 +75,7 @@ pub(super) struct Connection<'n, M> {
     /// The receiving half, or `None` if the peer sends no messages over this connection.
     incoming: Option<ReceiveHalf>,
     /// The sending half, or `None` if this node sends no messages over this connection.
-    outgoing: Option<SendHalf<M>>,
+    outgoing: Option<SendHalf>,
     heartbeat_timer: Sleep,
     /// The waker that the connection's timers wake when they expire. It is kept so that the timers are registered again
     /// only if the task's waker changes.
@@ -130,8 +127,8 @@ struct ReceiveHalf {
 }
 
 /// The sending half of a connection.
-struct SendHalf<M> {
-    peer: Arc<Peer<M>>,
+struct SendHalf {
+    peer: Arc<Peer>,
     _send_guard: OwnedMutexGuard<()>,
     /// A table that translates each outbox to the number by which frames address its destination mailbox.
     ///
@@ -169,7 +166,7 @@ fn poll_flush(flush: &mut Option<Flush>, blocked: Option<FlushBarrier>, cx: &mut
     }
 }
 
-impl<'n, M: Message> Connection<'n, M> {
+impl<'n> Connection<'n> {
     /// Performs the last phase of the handshake, and returns the established connection.
     ///
     /// This node first decides whether to accept the authenticated peer. The two nodes then tell each other which
@@ -178,10 +175,10 @@ impl<'n, M: Message> Connection<'n, M> {
     /// `send_guard` holds the peer's outboxes and the lock that allows sending from them. It is `None` for a
     /// receive-only connection.
     pub(super) async fn establish(
-        endpoint: &'n Endpoint<M>,
+        endpoint: &'n Endpoint,
         mut handshake: Handshake<'_>,
         remote: &PeerInfo,
-        send_guard: Option<(Arc<Peer<M>>, OwnedMutexGuard<()>)>,
+        send_guard: Option<(Arc<Peer>, OwnedMutexGuard<()>)>,
     ) -> io::Result<Self> {
         let translator = handshake.resolve_schemas().await?;
         let (session, number) = match endpoint.admit(remote) {
@@ -336,42 +333,15 @@ impl<'n, M: Message> Connection<'n, M> {
         let (Some((_, inbox)), Some(incoming)) = (self.endpoint.inboxes.get(position), &self.incoming) else {
             return Err(violation(format!("peer sent a message to inbox #{to}, which this connection does not serve")));
         };
-        let message: M = wire::decode(payload).ok_or_else(|| {
-            let expected = std::any::type_name::<M>();
-            violation(format!("cannot decode a message as `{expected}`: build both nodes with the same message type"))
-        })?;
-        let (session, number, config) = (&incoming.session, incoming.number, &self.endpoint.config);
-        let source = &session.sources[position];
-        if !config.delivery.is_reliable() {
-            // With relaxed delivery, a full inbox drops the message.
-            session.if_current(number, |_| {
-                source.arrive_relaxed(sequence).then(|| inbox.try_push_from(message, self.sender))
-            });
-            return Ok(());
-        }
-        if self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
+        let config = &self.endpoint.config;
+        if config.delivery.is_reliable() && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
             return Err(violation(format!(
                 "the inboxes are full with {} messages: consume messages faster or raise `max_messages`",
                 config.max_messages
             )));
         }
-        let arrival = session.if_current(number, |_| {
-            let arrival = source.arrive(sequence, config.inbox_capacity.max(1) as u64);
-            if arrival == Arrival::Next {
-                inbox.push(message, self.sender, source.clone(), sequence);
-            }
-            arrival
-        });
-        match arrival {
-            Some(Arrival::Next | Arrival::Duplicate) => Ok(()),
-            Some(Arrival::OutOfOrder { expected }) => {
-                Err(violation(format!("out-of-order message: expected sequence number {expected}, got {sequence}")))
-            }
-            Some(Arrival::WindowExceeded { window }) => {
-                Err(violation(format!("peer exceeded its send window of {window} messages")))
-            }
-            None => Err(violation(SUPERSEDED)),
-        }
+        let (session, connection, sender) = (&*incoming.session, incoming.number, self.sender);
+        inbox.accept(payload, &Envelope { config, session, connection, sender, position, sequence })
     }
 
     /// Writes the buffered frames. Returns `true` if all of them were written and flushed without blocking.
@@ -466,13 +436,13 @@ impl ReceiveHalf {
     }
 }
 
-impl<M: Message> SendHalf<M> {
+impl SendHalf {
     /// Creates the sending half of a new connection, which continues where the previous connection stopped.
     ///
     /// `points` is the peer's report of the last message that each of its inboxes has received. Each outbox is rewound,
     /// so that it sends the following message next.
     fn resume(
-        peer: Arc<Peer<M>>,
+        peer: Arc<Peer>,
         send_guard: OwnedMutexGuard<()>,
         remote: &PeerInfo,
         points: &[ResumePoint],
@@ -541,7 +511,7 @@ impl<M: Message> SendHalf<M> {
         let unsent =
             || violation(format!("peer acknowledged message {sequence} to inbox #{mailbox}, which was not sent"));
         let position = position.ok_or_else(unsent)?;
-        let outbox: &Outbox<M> = &self.peer.outboxes[position].1;
+        let outbox: &Outbox = &self.peer.outboxes[position].1;
         if !outbox.has_sent(sequence) {
             return Err(unsent());
         }
@@ -555,7 +525,7 @@ impl<M: Message> SendHalf<M> {
     }
 }
 
-impl<M> Drop for SendHalf<M> {
+impl Drop for SendHalf {
     fn drop(&mut self) {
         self.peer.connection_lost();
     }

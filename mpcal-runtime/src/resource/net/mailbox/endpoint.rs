@@ -14,16 +14,16 @@ use tokio::task::JoinSet;
 
 use super::connection::Connection;
 use super::handshake::{ConnectionRole, Handshake};
+use super::inbox::Inbox;
 use super::incarnations::Incarnations;
 use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
 use super::versions::Versions;
 use super::wire::{self, PeerInfo};
-use super::{MailboxConfig, Message};
+use super::MailboxConfig;
 use crate::base::error::panic_text;
 use crate::host::{self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings};
-use crate::resource::local::queue::Queue;
 
 /// The reason for refusing a node that a peer's name leads to, but that is not that peer.
 const WRONG_NODE: &str =
@@ -31,7 +31,7 @@ const WRONG_NODE: &str =
 
 /// This node's network endpoint for one set of mailboxes. It holds the state that all connections share, such as the
 /// local inboxes and the list of peers.
-pub(super) struct Endpoint<M> {
+pub(super) struct Endpoint {
     pub(super) config: MailboxConfig,
     pub(super) versions: Versions,
     /// A random id for this run of the node's process. It is sent in each handshake, so that peers can tell a
@@ -39,9 +39,9 @@ pub(super) struct Endpoint<M> {
     pub(super) session: u64,
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
-    pub(super) inboxes: Vec<(Vec<u8>, Arc<Queue<M>>)>,
+    pub(super) inboxes: Vec<(Vec<u8>, Arc<dyn Inbox>)>,
     /// The remote nodes in the address book.
-    pub(super) links: Mutex<Vec<Arc<Link<M>>>>,
+    pub(super) links: Mutex<Vec<Arc<Link>>>,
     /// The IP addresses of those nodes.
     pub(super) members: Arc<Members>,
     pub(super) sessions: Mutex<Sessions>,
@@ -59,9 +59,9 @@ pub(super) struct Endpoint<M> {
 /// A guard that makes one connection the only sender of messages to a peer. It holds the peer's `send_lock`.
 type SendGuard = OwnedMutexGuard<()>;
 
-impl<M: Message> Endpoint<M> {
+impl Endpoint {
     /// Runs the task that connects to a peer and sends it the messages in its outboxes, until the link is closed.
-    pub(super) async fn connect(self: Arc<Self>, link: Arc<Link<M>>) {
+    pub(super) async fn connect(self: Arc<Self>, link: Arc<Link>) {
         tokio::select! {
             biased;
             () = link.closed() => {}
@@ -70,7 +70,7 @@ impl<M: Message> Endpoint<M> {
     }
 
     /// Connects whenever there are messages to send and no other connection is sending them, with exponential backoff.
-    async fn keep_connecting(&self, link: &Link<M>) {
+    async fn keep_connecting(&self, link: &Link) {
         self.wait_until_durable().await;
         let peer = &link.peer;
         let (mut failures, mut first_address) = (0u32, 0usize);
@@ -95,7 +95,7 @@ impl<M: Message> Endpoint<M> {
 
     /// Connects to a peer and serves the connection until it breaks or the peer moves. Returns `Err` if connecting or
     /// [`serve`](Self::serve) fails.
-    async fn connect_once(&self, link: &Link<M>, first_address: usize, send_guard: SendGuard) -> io::Result<()> {
+    async fn connect_once(&self, link: &Link, first_address: usize, send_guard: SendGuard) -> io::Result<()> {
         let (peer, limit, start) = (&link.peer, self.config.handshake_timeout, host::now());
         let too_slow =
             |_| io::Error::new(io::ErrorKind::NotFound, "resolving its name timed out: check the DNS server");
@@ -134,7 +134,7 @@ impl<M: Message> Endpoint<M> {
     ///
     /// A broken connection is normal, and returns `Ok`. `Err` means that the connection's code panicked, for example in
     /// the `Deserialize` implementation of the user's message type.
-    async fn serve(&self, mut connection: Connection<'_, M>, from: SocketAddr) -> io::Result<()> {
+    async fn serve(&self, mut connection: Connection<'_>, from: SocketAddr) -> io::Result<()> {
         tracing::debug!(%from, "mailbox connection established");
         let served = AssertUnwindSafe(connection.run()).catch_unwind().await;
         let error = served.map_err(|panic| {
@@ -287,7 +287,7 @@ impl<M: Message> Endpoint<M> {
             }
         };
         let is_durable = self.incarnations.is_some();
-        let taken = self.inboxes.iter().map(|(_, inbox)| if is_durable { inbox.last_of(sender) } else { 0 });
+        let taken = self.inboxes.iter().map(|(_, inbox)| if is_durable { inbox.watermark(sender) } else { 0 });
         let session = sessions
             .get(sender, taken, &self.message_count)
             .ok_or_else(|| format!("too many senders: a node can track at most {MAX_SESSIONS} active sessions"))?;
@@ -313,8 +313,8 @@ impl<M: Message> Endpoint<M> {
     /// - The peer's address is `from`, or last resolved to it.
     /// - The connecting node hosts every mailbox that the address book lists for the peer.
     /// - No other connection is sending to the peer.
-    fn claim_return_path(&self, remote: &PeerInfo, from: IpAddr) -> Option<(Arc<Link<M>>, SendGuard)> {
-        let is_theirs = |link: &&Arc<Link<M>>| {
+    fn claim_return_path(&self, remote: &PeerInfo, from: IpAddr) -> Option<(Arc<Link>, SendGuard)> {
+        let is_theirs = |link: &&Arc<Link>| {
             self.members.is_at(&link.peer.address, from)
                 && link.peer.outboxes.iter().all(|(index, _)| remote.mailboxes.contains(index))
         };

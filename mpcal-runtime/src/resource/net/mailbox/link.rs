@@ -20,14 +20,14 @@ use crate::host::{sleep, Members, RESOLVE_INTERVAL};
 use crate::resource::local::waiters::Waiters;
 
 /// A remote node's entry in the address book. It is replaced when the node's address or mailboxes change.
-pub(super) struct Link<M> {
-    pub(super) peer: Arc<Peer<M>>,
+pub(super) struct Link {
+    pub(super) peer: Arc<Peer>,
     is_closed: AtomicBool,
     closing: Waiters,
 }
 
-impl<M> Link<M> {
-    pub(super) fn new(peer: Peer<M>) -> Self {
+impl Link {
+    pub(super) fn new(peer: Peer) -> Self {
         Self { peer: Arc::new(peer), is_closed: AtomicBool::new(false), closing: Waiters::default() }
     }
 

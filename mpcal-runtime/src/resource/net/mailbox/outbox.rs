@@ -4,7 +4,6 @@
 //! the outbox keeps each message for retransmission until it is acknowledged.
 
 use std::collections::VecDeque;
-use std::marker::PhantomData;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
 
@@ -25,17 +24,17 @@ use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
 
 /// The sending side's state for one remote node: its address, and an outbox for each mailbox that the node hosts. At
 /// most one connection at a time sends the messages in these outboxes.
-pub(super) struct Peer<M> {
+pub(super) struct Peer {
     pub(super) address: Address,
     /// One outbox for each mailbox that the peer hosts. Each is paired with the mailbox's serialized index, the `i` in
     /// a model's `network[i]`.
-    pub(super) outboxes: Vec<(Vec<u8>, Arc<Outbox<M>>)>,
+    pub(super) outboxes: Vec<(Vec<u8>, Arc<Outbox>)>,
     pub(super) notify: Arc<MailboxNotify>,
     /// The lock that lets only one connection at a time send messages to this peer. The sending connection holds it.
     pub(super) send_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
-impl<M> Peer<M> {
+impl Peer {
     pub(super) fn has_messages(&self) -> bool {
         self.outboxes.iter().any(|(_, outbox)| !outbox.is_empty())
     }
@@ -56,7 +55,7 @@ impl<M> Peer<M> {
 }
 
 /// The queue of outgoing messages for one remote mailbox.
-pub(super) struct Outbox<M> {
+pub(super) struct Outbox {
     core: Arc<CellHeader>,
     queue: Mutex<SendQueue>,
     capacity: usize,
@@ -77,7 +76,6 @@ pub(super) struct Outbox<M> {
     length: Gauge,
     /// The outbox's storage in the write-ahead log, or `None` if the outbox is not durable.
     store: Option<MailboxStore>,
-    _messages: PhantomData<fn(M)>,
 }
 
 /// The messages that an outbox still holds, oldest first.
@@ -149,7 +147,7 @@ pub(super) enum SendStatus {
     AwaitingFlush(FlushBarrier),
 }
 
-impl<M: Message> Outbox<M> {
+impl Outbox {
     /// Creates an outbox that keeps its messages in memory only. `position` is its index in the peer's list of
     /// outboxes.
     pub(super) fn new(config: &MailboxConfig, notify: &Arc<MailboxNotify>, position: u32, name: String) -> Self {
@@ -190,14 +188,13 @@ impl<M: Message> Outbox<M> {
             notify: Mutex::new((notify.clone(), position)),
             empty: Waiters::default(),
             store,
-            _messages: PhantomData,
         }
     }
 
     /// Buffers `message` in `staged`, to be queued for sending when the critical section commits.
     ///
     /// If the outbox is full, the section blocks. With relaxed (at-most-once) delivery, the message is dropped instead.
-    pub(super) fn send(&self, staged: &mut OutboxStaging, message: &M) -> StepResult<()> {
+    pub(super) fn send<M: Message>(&self, staged: &mut OutboxStaging, message: &M) -> StepResult<()> {
         let (length, oversized) = {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized)
@@ -239,7 +236,7 @@ impl<M: Message> Outbox<M> {
 
     /// Queues a message, or returns `false` if the message is too large or the outbox is full. This method is for code
     /// that runs outside critical sections.
-    pub(super) fn post(&self, message: &M, marks: &FlushBarrier) -> bool {
+    pub(super) fn post(&self, message: &impl Message, marks: &FlushBarrier) -> bool {
         let encoded = wire::encode(message);
         {
             let mut queue = self.queue.lock();
@@ -427,9 +424,7 @@ impl<M: Message> Outbox<M> {
     pub(super) async fn flushed(&self) {
         self.empty.until(|| self.is_empty().then_some(())).await;
     }
-}
 
-impl<M> Outbox<M> {
     /// Makes this outbox the one at `position` in the list of the peer that `notify` belongs to.
     pub(super) fn attach(&self, notify: &Arc<MailboxNotify>, position: u32) {
         *self.notify.lock() = (notify.clone(), position);
@@ -462,9 +457,7 @@ impl<M> Outbox<M> {
             self.record_length(0);
         }
     }
-}
 
-impl<M> Outbox<M> {
     /// Returns the outbox's durable state: the last acknowledged sequence number and the queued messages.
     fn content(&self) -> (Watermarks, Vec<Bytes>) {
         let queue = self.queue.lock();
@@ -473,7 +466,7 @@ impl<M> Outbox<M> {
     }
 }
 
-impl<M: Message> LoggedResource for Outbox<M> {
+impl LoggedResource for Outbox {
     fn commit_lock(&self) -> &Mutex<()> {
         &self.core.commit_lock
     }
@@ -484,7 +477,7 @@ impl<M: Message> LoggedResource for Outbox<M> {
     }
 }
 
-impl<M> Drop for Outbox<M> {
+impl Drop for Outbox {
     fn drop(&mut self) {
         if let Some(store) = &self.store {
             let (taken, messages) = self.content();
@@ -493,7 +486,7 @@ impl<M> Drop for Outbox<M> {
     }
 }
 
-impl<M: Message> Cell for Outbox<M> {
+impl Cell for Outbox {
     type Staged = OutboxStaging;
 
     fn core(&self) -> &Arc<CellHeader> {

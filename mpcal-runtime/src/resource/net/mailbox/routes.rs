@@ -14,7 +14,7 @@ use super::endpoint::Endpoint;
 use super::link::Link;
 use super::notify::MailboxNotify;
 use super::outbox::{Outbox, Peer};
-use super::persistence::MailboxWal;
+use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox};
 use super::{wire, Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host::{self, Address};
@@ -26,26 +26,30 @@ use crate::wal::FlushBarrier;
 
 pub(super) type Tasks = Mutex<JoinSet<()>>;
 
+/// [`MailboxWal::claim`] for the outboxes of one message type.
+type Recover = fn(&MailboxWal, &str, &dyn Fn(MailboxStore, RecoveredMailbox) -> Outbox) -> io::Result<Arc<Outbox>>;
+
 /// The table of outboxes, by the index of the remote mailbox.
-pub(super) struct Routes<K: Data, M> {
+pub(super) struct Routes<K: Data> {
     peers: Peers<K>,
     local: BTreeSet<K>,
     log: Option<MailboxWal>,
-    table: RwLock<BTreeMap<K, Route<M>>>,
+    recover: Recover,
+    table: RwLock<BTreeMap<K, Route>>,
     /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
     version: Shared<i64>,
 }
 
-enum Route<M> {
-    Listed(Arc<Outbox<M>>),
+enum Route {
+    Listed(Arc<Outbox>),
     /// The outbox of a mailbox that has left the address book.
-    Removed(Arc<Outbox<M>>),
+    Removed(Arc<Outbox>),
     /// The reason why the outbox could not be recovered from the log.
     Failed(String),
 }
 
-impl<M> Route<M> {
-    fn outbox(&self) -> Option<&Arc<Outbox<M>>> {
+impl Route {
+    fn outbox(&self) -> Option<&Arc<Outbox>> {
         match self {
             Self::Listed(outbox) | Self::Removed(outbox) => Some(outbox),
             Self::Failed(_) => None,
@@ -53,9 +57,11 @@ impl<M> Route<M> {
     }
 }
 
-impl<K: Data, M: Message> Routes<K, M> {
-    pub(super) fn new(peers: Peers<K>, local: BTreeSet<K>, log: Option<MailboxWal>) -> Self {
-        Self { peers, local, log, table: RwLock::default(), version: Shared::new(0) }
+impl<K: Data> Routes<K> {
+    pub(super) fn new<M: Message>(peers: Peers<K>, local: BTreeSet<K>, log: Option<MailboxWal>) -> Self {
+        let recover: Recover =
+            |log, suffix, make| log.claim::<M, _>(suffix, |store, recovered| Ok(make(store, recovered)));
+        Self { peers, local, log, recover, table: RwLock::default(), version: Shared::new(0) }
     }
 
     pub(super) fn log(&self) -> Option<&MailboxWal> {
@@ -68,7 +74,7 @@ impl<K: Data, M: Message> Routes<K, M> {
         section: &mut Section,
         index: &K,
         delivery: Delivery,
-    ) -> StepResult<Option<Arc<Outbox<M>>>> {
+    ) -> StepResult<Option<Arc<Outbox>>> {
         if let Some(Route::Listed(outbox)) = self.table.read().get(index) {
             return Ok(Some(outbox.clone()));
         }
@@ -90,7 +96,7 @@ impl<K: Data, M: Message> Routes<K, M> {
     /// Queues a message from outside a critical section. Returns `false` if the outbox refuses the message.
     ///
     /// A message to a mailbox without a route is lost, like one to an unreachable peer.
-    pub(super) fn post(&self, index: &K, message: &M, marks: &FlushBarrier) -> bool {
+    pub(super) fn post(&self, index: &K, message: &impl Message, marks: &FlushBarrier) -> bool {
         let outbox = match self.table.read().get(index) {
             Some(Route::Listed(outbox)) => outbox.clone(),
             Some(Route::Removed(_) | Route::Failed(_)) | None => return true,
@@ -100,7 +106,7 @@ impl<K: Data, M: Message> Routes<K, M> {
 
     /// Waits until every outbox is empty or has left the address book.
     pub(super) async fn flushed(&self) {
-        let entry = |(index, route): (&K, &Route<M>)| Some((index.clone(), route.outbox()?.clone()));
+        let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
         let outboxes: Vec<_> = self.table.read().iter().filter_map(entry).collect();
         for (index, outbox) in outboxes {
             tokio::select! {
@@ -133,19 +139,19 @@ impl<K: Data, M: Message> Routes<K, M> {
         result
     }
 
-    fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox<M>>> {
+    fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
         // `link` replaces this notifier with that of the mailbox's node.
         let (name, notify) = (index.to_value().to_string(), Arc::new(MailboxNotify::new(1)));
         match &self.log {
             None => Ok(Arc::new(Outbox::new(config, &notify, 0, name))),
-            Some(log) => log.claim::<M, _>(&format!("to {name}"), |store, recovered| {
-                Ok(Outbox::with_store(config, &notify, 0, name.clone(), Some(store), recovered))
+            Some(log) => (self.recover)(log, &format!("to {name}"), &|store, recovered| {
+                Outbox::with_store(config, &notify, 0, name.clone(), Some(store), recovered)
             }),
         }
     }
 
     /// Groups the outboxes of the mailboxes in `book` by address.
-    fn nodes(&self, book: &BTreeMap<K, Address>) -> BTreeMap<Address, Vec<Destination<M>>> {
+    fn nodes(&self, book: &BTreeMap<K, Address>) -> BTreeMap<Address, Vec<Destination>> {
         let (table, mut nodes) = (self.table.read(), BTreeMap::<_, Vec<_>>::new());
         for (index, address) in book {
             if let Some(outbox) = table.get(index).and_then(Route::outbox) {
@@ -156,7 +162,7 @@ impl<K: Data, M: Message> Routes<K, M> {
     }
 
     /// Starts a link to each address in `book` that has none.
-    pub(super) fn link(&self, book: &BTreeMap<K, Address>, endpoint: &Arc<Endpoint<M>>, tasks: &Tasks) {
+    pub(super) fn link(&self, book: &BTreeMap<K, Address>, endpoint: &Arc<Endpoint>, tasks: &Tasks) {
         let mut nodes = self.nodes(book);
         endpoint.members.set(nodes.keys().cloned());
         endpoint.links.lock().iter().for_each(|link| _ = nodes.remove(&link.peer.address));
@@ -165,14 +171,14 @@ impl<K: Data, M: Message> Routes<K, M> {
             (0u32..).zip(&outboxes).for_each(|(position, (_, outbox))| outbox.attach(&notify, position));
             let link = Arc::new(Link::new(Peer { address, outboxes, notify, send_lock: Arc::default() }));
             endpoint.links.lock().push(link.clone());
-            tasks.lock().spawn(host::task(endpoint.clone().connect(link)));
+            tasks.lock().spawn(host::boxed_task(endpoint.clone().connect(link)));
         }
     }
 
     /// Closes the links that `book` no longer describes, and waits until none of their connections is sending.
-    async fn unlink(&self, book: &BTreeMap<K, Address>, endpoint: &Endpoint<M>) {
+    async fn unlink(&self, book: &BTreeMap<K, Address>, endpoint: &Endpoint) {
         let nodes = self.nodes(book);
-        let is_current = |link: &Arc<Link<M>>| {
+        let is_current = |link: &Arc<Link>| {
             let linked = link.peer.outboxes.iter().map(|(index, _)| index);
             nodes.get(&link.peer.address).is_some_and(|listed| listed.iter().map(|(index, _)| index).eq(linked))
         };
@@ -203,7 +209,7 @@ impl<K: Data, M: Message> Routes<K, M> {
     }
 
     /// Applies every change of the address book, and keeps the members' IP addresses fresh.
-    pub(super) async fn follow(self: Arc<Self>, endpoint: Arc<Endpoint<M>>, tasks: Weak<Tasks>) {
+    pub(super) async fn follow(self: Arc<Self>, endpoint: Arc<Endpoint>, tasks: Weak<Tasks>) {
         let changes = async {
             let mut version = 0;
             loop {
@@ -227,4 +233,4 @@ impl<K: Data, M: Message> Routes<K, M> {
 }
 
 /// The serialized index of a remote mailbox, and its outbox.
-type Destination<M> = (Vec<u8>, Arc<Outbox<M>>);
+type Destination = (Vec<u8>, Arc<Outbox>);
