@@ -1,8 +1,8 @@
 //! `cargo xtask test`: the test suite, with the external tools that can be found or downloaded.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
-use std::process::{Command, Stdio};
+use std::ffi::{OsStr, OsString};
+use std::process::{Command, Output, Stdio};
 
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
@@ -17,6 +17,9 @@ pub(crate) const ARGUMENTS: &str = "test --workspace --locked --no-fail-fast";
 /// integration tests is compiled only as its unit tests.
 const BUILD_ALL: &str =
     "build --workspace --lib --tests --benches --examples --locked --profile test --keep-going --message-format=json";
+
+/// The trybuild test, which compiles its dependencies a second time.
+const UI_TEST: &str = "compile_errors_match_the_snapshots";
 
 /// The ignored test that compares the parser with SANY. The standard modules in the jar are enough input for it.
 const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
@@ -53,27 +56,46 @@ impl Suite {
             cargo.envs(self.lint.then_some(("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")));
             cargo
         };
-        let lints = if self.lint { build_without_warnings(cargo(BUILD_ALL)) } else { Ok(()) };
-        let (api, regular) = std::thread::scope(|scope| {
-            let api = scope.spawn(|| if self.lint { compat::check_api(cargo("")) } else { Ok(()) });
-            let regular = run(&mut cargo(ARGUMENTS));
-            (api.join().expect("the check of the API does not panic"), regular)
+        let build = match self.lint {
+            true => build_without_warnings(cargo(BUILD_ALL)),
+            false => run(&mut cargo(&format!("{ARGUMENTS} --no-run"))),
+        };
+        // Cargo runs one test binary at a time, and many use only one core. The checks that do not depend on timing
+        // therefore run beside them.
+        let (regular, (output, others)) = std::thread::scope(|scope| {
+            let others = scope.spawn(|| self.run_beside(&cargo, jar.as_deref()));
+            let regular = run(&mut cargo(&format!("{ARGUMENTS} --tests -- --skip {UI_TEST}")));
+            (regular, others.join().expect("running a command does not panic"))
         });
-        let lints = lints.and(api);
-        let Some(jar) = &jar else { return lints.and(regular) };
-        let ignored = |binary: &str, name: &str, variable: &str, value: OsString| {
-            let mut test = cargo(&format!("{ARGUMENTS} --quiet --test {binary} -- --ignored --exact {name}"));
-            run_single(test.env(variable, value), name)
-        };
-        let parser = ignored("compiler", PARSER_TEST, "TLA_CORPUS", tools::standard_modules(jar.as_ref())?.into());
-        let etcdctl = match tools::path_with_etcdctl() {
-            Ok(path) => ignored("etcd", ETCDCTL_TEST, "PATH", path),
-            Err(error) => {
-                println!("{ETCDCTL_TEST} stays ignored, because `etcdctl` cannot be downloaded: {error:#}");
-                Ok(())
+        print!("{output}");
+        build.and(regular).and(others)
+    }
+
+    /// Runs the checks that overlap with the test binaries. Returns their output, and the first error.
+    fn run_beside(&self, cargo: &dyn Fn(&str) -> Command, jar: Option<&OsStr>) -> (String, Result<()>) {
+        let mut output = String::new();
+        let test = |selection: &str| cargo(&format!("{ARGUMENTS} {selection}"));
+        let mut results = vec![
+            run_single(&mut test(&format!("--test ui -- --exact {UI_TEST}")), UI_TEST, &mut output),
+            capture(&mut test("--doc"), &mut output),
+            if self.lint { compat::check_api(cargo("")) } else { Ok(()) },
+        ];
+        if let Some(jar) = jar {
+            let mut ignored = |binary: &str, name: &str, variable: &str, value: OsString| {
+                let mut test = test(&format!("--test {binary} -- --ignored --exact {name}"));
+                run_single(test.env(variable, value), name, &mut output)
+            };
+            let modules = tools::standard_modules(jar.as_ref());
+            results.push(modules.and_then(|modules| ignored("compiler", PARSER_TEST, "TLA_CORPUS", modules.into())));
+            match tools::path_with_etcdctl() {
+                Ok(path) => results.push(ignored("etcd", ETCDCTL_TEST, "PATH", path)),
+                Err(error) => {
+                    output +=
+                        &format!("{ETCDCTL_TEST} stays ignored, because `etcdctl` cannot be downloaded: {error:#}\n")
+                }
             }
-        };
-        lints.and(regular).and(parser).and(etcdctl)
+        }
+        (output, results.into_iter().collect())
     }
 }
 
@@ -94,12 +116,18 @@ pub(crate) fn jar() -> Result<OsString> {
     Ok(tools::jar()?.into())
 }
 
+/// Runs a command that must succeed, and appends everything that it prints to `output`.
+fn capture(command: &mut Command, output: &mut String) -> Result<()> {
+    let Output { status, stdout, stderr } = command.output().context("cannot run cargo")?;
+    output.extend([stderr, stdout].iter().map(|bytes| String::from_utf8_lossy(bytes)));
+    ensure!(status.success(), "cargo failed with the arguments {:?}", command.get_args().collect::<Vec<_>>());
+    Ok(())
+}
+
 /// Runs a command that selects the test `name`. Fails if no test has that name, which cargo would report as a success.
-fn run_single(test: &mut Command, name: &str) -> Result<()> {
-    let output = test.output().context("cannot run cargo")?;
-    let report = String::from_utf8_lossy(&output.stdout);
-    let has_passed = output.status.success() && report.contains(" 1 passed");
-    ensure!(has_passed, "{name} did not pass:\n{report}{}", String::from_utf8_lossy(&output.stderr));
-    println!("test {name} ... ok");
+fn run_single(test: &mut Command, name: &str, output: &mut String) -> Result<()> {
+    let start = output.len();
+    capture(test, output)?;
+    ensure!(output[start..].contains(" 1 passed"), "there is no test {name}");
     Ok(())
 }
