@@ -4,7 +4,7 @@
 //! the search looks ahead in the logs. Its first guess is that a message was delivered if a later step reads it, and
 //! lost otherwise.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use mpcal_compiler::eval::Effects;
 use mpcal_values::{Seq, Value};
@@ -57,19 +57,29 @@ impl FutureReads {
     pub(super) fn score(&self, state: &TraceState, effects: &Effects, cut: &[u32]) -> i32 {
         let mut score = 0;
         for (variable, after) in effects.last() {
-            for_each_appended(
-                &state.globals[usize::from(variable)],
-                after,
-                &mut Vec::new(),
-                &mut |path, item, before| {
-                    let readers = (0..=path.len())
-                        .filter_map(|n| self.0.get(&Fingerprint::of_value(&(variable, &path[..n], item))));
-                    let remaining = readers.flatten().filter(|(n, at)| cut[*n] <= *at).count();
-                    // Equal items that are already queued will satisfy the earliest of these reads.
-                    let is_read = remaining > 0 && remaining > before.iter().filter(|other| *other == item).count();
-                    score += if is_read { 1 } else { -1 };
-                },
-            );
+            let readers = |path: &[Value], item: &Value| -> Vec<_> {
+                let keys = (0..=path.len()).map(|n| Fingerprint::of_value(&(variable, &path[..n], item)));
+                keys.filter_map(|key| self.0.get(&key)).flatten().collect()
+            };
+            let rate = |path: &[Value], item: &Value, queued: usize| {
+                let remaining = readers(path, item).into_iter().filter(|(n, at)| cut[*n] <= *at).count();
+                // Equal items that are already queued will satisfy the earliest of these reads.
+                if remaining > queued {
+                    1
+                } else {
+                    -1
+                }
+            };
+            let before = &state.globals[usize::from(variable)];
+            for_each_appended(before, after, &mut Vec::new(), &mut |path, item, queue| {
+                score += match item {
+                    // A function from the senders `1..n` to their queues is a sequence, so the item may be a new queue.
+                    Value::Seq(items) if !items.is_empty() && readers(path, item).is_empty() => {
+                        items.iter().map(|inner| rate(path, inner, 0)).sum()
+                    }
+                    _ => rate(path, item, queue.iter().filter(|other| *other == item).count()),
+                };
+            });
         }
         score
     }
@@ -114,6 +124,23 @@ fn for_each_appended(before: &Value, after: &Value, path: &mut Vec<Value>, visit
                 .filter(|((k, _), (l, _))| k == l)
                 .for_each(|((k, a), (_, b))| inside(k.clone(), a, b));
         }
+        // The inbox of a standard link gains an entry with the first message of a sender.
+        (Value::Seq(_) | Value::Function(_), Value::Seq(_) | Value::Function(_)) => {
+            let (known, empty) = (entries(before), Value::Seq(Seq::new()));
+            for (key, entry) in entries(after) {
+                let old = known.get(&key).copied().unwrap_or(&empty);
+                inside(key, old, entry);
+            }
+        }
         _ => {}
+    }
+}
+
+/// Returns the entries of a function or sequence.
+fn entries(value: &Value) -> BTreeMap<Value, &Value> {
+    match value {
+        Value::Seq(items) => (1..).map(Value::Int).zip(items.iter()).collect(),
+        Value::Function(function) => function.iter().collect(),
+        _ => BTreeMap::new(),
     }
 }
