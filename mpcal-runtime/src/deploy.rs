@@ -17,11 +17,13 @@
 //! | --- | --- |
 //! | run a program with a command line and a cluster file | `Deployment::main`, with the Cargo feature `deploy` |
 //! | describe a cluster in Rust | [`Deployment::loopback`], [`Cluster`] |
-//! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`] |
+//! | start one node, or all of them | [`Deployment::start`], [`Deployment::start_all`], [`Deployment::launch`] |
 //! | run a node in the simulator | [`Deployment::run_node`] |
 //! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
+//! | run two models on the same nodes | the generated method `embed`, [`Process::embedded`], [`seam`] |
 
 mod cluster;
+mod embedded;
 mod error;
 #[cfg(feature = "deploy")]
 mod json;
@@ -30,12 +32,14 @@ mod plan;
 #[cfg(feature = "deploy")]
 mod program;
 mod running;
+mod stored;
 #[doc(hidden)]
 pub mod wiring;
 
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +47,8 @@ use tokio::task::JoinSet;
 use tracing::Instrument;
 
 pub use self::cluster::{Cluster, NodeSpec, ResourceSettings, Settings};
+pub use self::embedded::seam;
+use self::embedded::EmbeddedModel;
 pub use self::error::{BoxError, Error, Result};
 pub use self::node::{BindContext, NodeHandle, Process, ProcessHandle};
 use self::node::{NodeCore, NodeResources, HEARTBEATS};
@@ -51,7 +57,8 @@ use self::running::Tasks;
 pub use self::running::{RunningCluster, RunningNode};
 pub use self::wiring::Variable;
 use self::wiring::{
-    Binder, Bindings, Console, ConstantSource, Erased, Mode, NodeWiring, OwnIndex, ServiceFactory, Start, Wiring,
+    Argument, Binder, Bindings, Console, ConstantSource, Erased, Launches, Mode, NodeWiring, OwnIndex, ServiceFactory,
+    Start, Wiring,
 };
 use crate::base::identity::Identity;
 use crate::exec::node::Node;
@@ -64,6 +71,15 @@ use crate::value::Data;
 pub trait Task<T>: Future<Output = Result<T, BoxError>> + Send + 'static {}
 
 impl<T, F: Future<Output = Result<T, BoxError>> + Send + 'static> Task<T> for F {}
+
+/// A model that has a generated deployment, for code that is generic over models. `M::Constants` is the type of its
+/// constants, as in `fn start<M: Deployable>(deployment: &Deployment<M>, cluster: &Cluster<M::Constants>)`.
+pub trait Deployable: Wiring {}
+
+impl<M: Wiring> Deployable for M {}
+
+/// A function that surveys an embedded model, given the constants and the plan of the outer one.
+type Embedding<C> = dyn Fn(&C, &Plan) -> Result<EmbeddedModel> + Send + Sync;
 
 type Hook<C> = dyn Fn(&NodeHandle<C>) -> Result<(), BoxError> + Send + Sync;
 
@@ -82,6 +98,7 @@ pub struct Deployment<M: Wiring> {
     bindings: Bindings,
     hooks: Vec<Arc<Hook<M::Constants>>>,
     services: Vec<PlacedService<M::Constants>>,
+    embeddings: Vec<Arc<Embedding<M::Constants>>>,
 }
 
 impl<M: Wiring> Clone for Deployment<M> {
@@ -91,13 +108,20 @@ impl<M: Wiring> Clone for Deployment<M> {
             bindings: self.bindings.clone(),
             hooks: self.hooks.clone(),
             services: self.services.clone(),
+            embeddings: self.embeddings.clone(),
         }
     }
 }
 
 impl<M: Wiring> Default for Deployment<M> {
     fn default() -> Self {
-        Self { constants: None, bindings: Bindings::default(), hooks: Vec::new(), services: Vec::new() }
+        Self {
+            constants: None,
+            bindings: Bindings::default(),
+            hooks: Vec::new(),
+            services: Vec::new(),
+            embeddings: Vec::new(),
+        }
     }
 }
 
@@ -112,6 +136,41 @@ impl<M: Wiring> Deployment<M> {
     #[must_use]
     pub fn in_memory(mut self) -> Self {
         self.bindings.is_in_memory = true;
+        self
+    }
+
+    #[must_use]
+    pub fn stored_as(mut self, name: &str, stored: &str) -> Self {
+        self.bindings.stored_names.insert(name.to_owned(), stored.to_owned());
+        self
+    }
+
+    #[must_use]
+    pub fn unpair(mut self, requests: &'static str) -> Self {
+        self.bindings.unpaired.insert(requests);
+        self
+    }
+
+    #[must_use]
+    pub fn argument<I: Data, T: Data>(
+        mut self,
+        name: &'static str,
+        value: impl Fn(&I) -> T + Send + Sync + 'static,
+    ) -> Self {
+        let argument: Argument<I, T> = Box::new(value);
+        self.bindings.arguments.insert(name, Arc::new(argument));
+        self
+    }
+
+    #[must_use]
+    pub fn embed<N: Wiring, D: Deref<Target = Deployment<N>>>(
+        mut self,
+        inner: impl Fn(&M::Constants) -> D + Send + Sync + 'static,
+    ) -> Self {
+        self.embeddings.push(Arc::new(move |constants, outer| {
+            let surveyed = Deployment::clone(&inner(constants)).survey_embedded(outer);
+            surveyed.map_err(|error| error.about(format!("the model `{}`", N::NAME)))
+        }));
         self
     }
 
@@ -210,8 +269,7 @@ impl<M: Wiring> Deployment<M> {
     /// # Errors
     /// Fails if a constant has no value, or if an `ASSUME` of the model does not hold.
     pub fn loopback(&self, base_port: u16) -> Result<Cluster<M::Constants>> {
-        let constants =
-            self.constants.clone().map_or_else(|| self.read_constants(&mut NoConstants).map(Arc::new), Ok)?;
+        let constants = self.own_constants()?;
         let (plan, _) = self.survey(&constants)?;
         Ok(Cluster::new(constants, plan.loopback(base_port)?))
     }
@@ -230,6 +288,31 @@ impl<M: Wiring> Deployment<M> {
     /// Fails if any node fails to [start](Self::start).
     pub async fn start_all(&self, cluster: &Cluster<M::Constants>) -> Result<RunningCluster<M::Constants>> {
         self.start_all_with(cluster, None).await
+    }
+
+    /// Starts the node that runs `process`, or all nodes if it is `None`. This suits a program with a command line of
+    /// its own, which runs either one role or the whole cluster.
+    ///
+    /// # Errors
+    /// Fails if no node lists the process, or if a node fails to [start](Self::start).
+    pub async fn launch(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        process: Option<impl Data>,
+    ) -> Result<RunningCluster<M::Constants>> {
+        let Some(id) = process else { return self.start_all(cluster).await };
+        let node = self.start(cluster, cluster.node_of(id)?).await?;
+        Ok(RunningCluster::new(cluster.clone(), vec![node]))
+    }
+
+    /// Starts the node of the process `id` again after it was [killed](RunningCluster::kill), and adds it to `running`.
+    ///
+    /// # Errors
+    /// Fails if no node lists the process, or if the node fails to [start](Self::start).
+    pub async fn restart(&self, running: &mut RunningCluster<M::Constants>, id: impl Data) -> Result<()> {
+        let cluster = running.cluster().clone();
+        running.insert(self.start(&cluster, cluster.node_of(id)?).await?);
+        Ok(())
     }
 
     /// Returns a future that starts the node `name` and runs it until it fails or is [stopped](NodeHandle::stop).
@@ -257,25 +340,23 @@ impl<M: Wiring> Deployment<M> {
         }
     }
 
-    /// Evaluates the initial values of all variables, including those that only the checker uses.
-    fn variables(constants: &M::Constants) -> Result<M> {
-        M::new(constants).map_err(|cause| match M::PLACEHOLDERS {
-            [] => Error::from(cause),
-            names => Error::new(format!(
-                "cannot evaluate the initial values: {cause}; they may depend on a checker-only constant that has no \
-                 value: assign {} in the model's `.cfg` file",
-                error::list(names)
-            )),
-        })
+    /// Returns the constants that the program has set, or else those of the model's configuration.
+    fn own_constants(&self) -> Result<Arc<M::Constants>> {
+        self.constants.clone().map_or_else(|| self.read_constants(&mut NoConstants).map(Arc::new), Ok)
     }
 
     /// Checks the model's assumptions, and finds out what each process needs.
     fn survey(&self, constants: &Arc<M::Constants>) -> Result<(Plan, Identity)> {
         let identity = M::identify(constants).map_err(|error| Error::from(error).about("invalid constants"))?;
         let mut plan = Plan::default();
-        Self::variables(constants)?.wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
+        M::wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
         if plan.processes.is_empty() {
             return Err(Error::new(format!("`{}` has no instance of an archetype to run", M::NAME)));
+        }
+        plan.stored_names.clone_from(&self.bindings.stored_names);
+        plan.check_stored_names()?;
+        for embedding in &self.embeddings {
+            plan.embed(embedding(constants, &plan)?)?;
         }
         Ok((plan, identity))
     }
@@ -327,7 +408,7 @@ impl<M: Wiring> Deployment<M> {
             opened.map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))
         };
         let nodes = listeners.into_iter().enumerate().map(open).collect::<Result<_>>()?;
-        Ok(RunningCluster { cluster, nodes })
+        Ok(RunningCluster::new(cluster, nodes))
     }
 
     /// Opens the resources of the node at `index`, and starts its archetypes and services.
@@ -357,20 +438,14 @@ impl<M: Wiring> Deployment<M> {
             model: M::NAME,
             identity: *identity,
             stop: node.stop_handle(),
+            outer: None,
             resources: NodeResources::new(channels).into(),
         });
-        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), _monitor };
-        let handle = NodeHandle::new(&core);
-        self.hooks.iter().try_for_each(|hook| hook(&handle)).map_err(|error| Error::of_user(&error))?;
-
-        // A service of the whole node may serve any process, so it leaves nothing to the console.
-        let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
-        let mut spawns = Vec::new();
-        let start = Start { core: &core, spawns: &mut spawns, console: console.zip(served.as_deref()) };
-        Self::variables(&cluster.constants)?
-            .wire(&cluster.constants, &mut NodeWiring::new(Mode::Start(start), &self.bindings))?;
+        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), _monitor, is_interrupted: false };
+        let mut launches = Launches::default();
+        self.wire(&core, &mut launches, console)?;
         // No archetype takes a step before every resource of the node is open.
-        spawns.into_iter().for_each(|spawn| spawn(&mut tasks.node));
+        launches.spawns.into_iter().for_each(|spawn| spawn(&mut tasks.node));
         if let Some(wal) = &core.resources.lock().wal {
             tasks.node.stop_with(wal);
             let unclaimed = wal.unclaimed();
@@ -378,11 +453,24 @@ impl<M: Wiring> Deployment<M> {
                 tracing::warn!("the log holds values that no process of this node uses: {}", error::list(unclaimed));
             }
         }
-        for task in self.services.iter().flat_map(|(_, service)| service(&handle)) {
+        for task in launches.services {
             let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
             tasks.services.spawn(host::task(task.in_current_span()));
         }
         Ok(RunningNode::new(tasks))
+    }
+
+    /// Opens the model's resources on a node, and adds its archetypes and services to `launches`.
+    fn wire(&self, core: &Arc<NodeCore>, launches: &mut Launches, console: Option<&Console>) -> Result<()> {
+        let handle = NodeHandle::new(core);
+        self.hooks.iter().try_for_each(|hook| hook(&handle)).map_err(|error| Error::of_user(&error))?;
+        core.open_embedded(launches)?;
+        // A service of the whole node may serve any process, so it leaves nothing to the console.
+        let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
+        let start = Start { core, spawns: &mut launches.spawns, console: console.zip(served.as_deref()) };
+        M::wire(handle.constants(), &mut NodeWiring::new(Mode::Start(start), &self.bindings))?;
+        launches.services.extend(self.services.iter().flat_map(|(_, service)| service(&handle)));
+        Ok(())
     }
 }
 
@@ -394,7 +482,7 @@ async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
             io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
             _ => "choose another port",
         };
-        Error::new(format!("the node `{name}` cannot listen on {address}: {error}; {help}"))
+        Error::of_port(format!("the node `{name}` cannot listen on {address}: {error}; {help}"))
     })?;
     let is_protected = settings.mailboxes.secret.is_some();
     #[cfg(feature = "tls")]

@@ -142,6 +142,13 @@ impl NodeSpec {
     }
 }
 
+/// Returns the node name that consists of `prefix` and the letters and digits of `id`, such as `server-1`.
+pub(super) fn name_with_id(prefix: &str, id: &Value) -> String {
+    let id = id.to_string();
+    let words = id.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    words.fold(prefix.to_owned(), |name, word| format!("{name}-{word}"))
+}
+
 impl<C> Cluster<C> {
     /// Describes a cluster of `nodes` with the default settings.
     pub fn new(constants: impl Into<Arc<C>>, nodes: impl IntoIterator<Item = NodeSpec>) -> Self {
@@ -181,6 +188,17 @@ impl<C: ?Sized> Cluster<C> {
             let moved: Vec<_> = others.flat_map(|node| node.processes).collect();
             self.nodes[first].processes.extend(moved);
             name.clone_into(&mut self.nodes[first].name);
+        }
+        self
+    }
+
+    /// Names each node `PREFIX-ID`, after the id of its first process. The name of a node is also that of its log.
+    #[must_use]
+    pub fn name_nodes(mut self, prefix: &str) -> Self {
+        for node in &mut self.nodes {
+            if let Some(id) = node.processes.first() {
+                node.name = name_with_id(prefix, id);
+            }
         }
         self
     }

@@ -15,47 +15,61 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 ///
 /// `Debug` prints the same text as `Display`, so that a `main` that returns this error prints a readable message.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Error(String);
+#[error("{message}")]
+pub struct Error {
+    message: String,
+    is_port_unavailable: bool,
+}
 
 impl Error {
     pub(super) fn new(message: impl Into<String>) -> Self {
-        Self(message.into())
+        Self { message: message.into(), is_port_unavailable: false }
+    }
+
+    /// Creates the error of a node that cannot listen.
+    pub(super) fn of_port(message: String) -> Self {
+        Self { message, is_port_unavailable: true }
+    }
+
+    /// Returns `true` if a node cannot listen on its address, for example because the port is in use.
+    #[must_use]
+    pub fn is_port_unavailable(&self) -> bool {
+        self.is_port_unavailable
     }
 
     /// Converts an error of the user's code, with all of its sources.
     pub(super) fn of_user(error: &BoxError) -> Self {
         let causes = std::iter::successors(error.source(), |cause| cause.source());
-        Self(causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}")))
+        Self::new(causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}")))
     }
 
     /// Prefixes the message with the subject that failed.
     pub(super) fn about(self, subject: impl fmt::Display) -> Self {
-        Self(format!("{subject}: {}", self.0))
+        Self { message: format!("{subject}: {}", self.message), ..self }
     }
 }
 
 impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.message)
     }
 }
 
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
-        Self(error.to_string())
+        Self::new(error.to_string())
     }
 }
 
 impl From<EvalError> for Error {
     fn from(error: EvalError) -> Self {
-        Self(error.to_string())
+        Self::new(error.to_string())
     }
 }
 
 impl From<crate::base::error::Error> for Error {
     fn from(error: crate::base::error::Error) -> Self {
-        Self(error.to_string())
+        Self::new(error.to_string())
     }
 }
 

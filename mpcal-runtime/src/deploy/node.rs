@@ -11,12 +11,12 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
-use super::error::{list, Error, Result};
+use super::error::{list, BoxError, Error, Result};
 use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
 use crate::exec::node::{FinalState, StopHandle};
 use crate::host::{self, Address, Boxed, Channels, Listener};
-use crate::resource::{Delivery, FailureDetector, MailboxConfig, Mailboxes, Message, Peers};
+use crate::resource::{self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -25,6 +25,9 @@ pub(super) const HEARTBEATS: &str = "mpcal.heartbeats";
 
 /// The name under which a process's final state is among the handles of its parameters.
 pub(super) const FINAL_STATE: &str = "final state";
+
+/// The default number of queued requests or replies.
+pub(super) const CAPACITY: usize = 1024;
 
 /// The part of a node that does not depend on the model's types.
 pub(super) struct NodeCore {
@@ -37,6 +40,8 @@ pub(super) struct NodeCore {
     pub(super) model: &'static str,
     pub(super) identity: Identity,
     pub(super) stop: StopHandle,
+    /// The core of the model that embeds this one.
+    pub(super) outer: Option<Arc<NodeCore>>,
     pub(super) resources: Mutex<NodeResources>,
 }
 
@@ -53,6 +58,10 @@ pub(super) struct NodeResources {
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
+    /// The cores of the embedded models, in the order of the plan.
+    pub(super) embedded: Vec<Arc<NodeCore>>,
+    /// The names in the log, each with a description of the state that it stores.
+    pub(super) stored: BTreeMap<String, String>,
 }
 
 impl NodeResources {
@@ -86,6 +95,9 @@ impl NodeCore {
     }
 
     pub(super) fn wal(&self) -> Result<Wal> {
+        if let Some(outer) = &self.outer {
+            return outer.wal();
+        }
         let mut resources = self.resources.lock();
         if let Some(wal) = &resources.wal {
             return Ok(wal.clone());
@@ -114,15 +126,23 @@ impl NodeCore {
         Ok(made)
     }
 
+    /// Returns the name that `channel` has on the node's port, which embedded models share with the outer one.
+    fn qualified(&self, channel: &str) -> String {
+        match self.outer.as_ref().filter(|_| channel != HEARTBEATS) {
+            Some(outer) => outer.qualified(&format!("{}.{channel}", self.model)),
+            None => channel.to_owned(),
+        }
+    }
+
     pub(super) fn listener(&self, channel: &str) -> Result<Listener> {
-        Ok(self.resources.lock().channels.as_ref().ok_or_else(|| self.ended())?.listener(channel))
+        Ok(self.resources.lock().channels.as_ref().ok_or_else(|| self.ended())?.listener(&self.qualified(channel)))
     }
 
     /// Returns an address book for `channel` that follows the cluster's description. `receivers` has the process that
     /// each index stands for.
     fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
         let peers: Peers<K> = Peers::new();
-        let (book, channel) = (peers.clone(), channel.to_owned());
+        let (book, channel) = (peers.clone(), self.qualified(channel));
         let mut known = vec![None; receivers.len()];
         let mut update = move |addresses: &[Option<Address>]| {
             for ((index, process), known) in receivers.iter().zip(&mut known) {
@@ -176,7 +196,7 @@ impl NodeCore {
             let mut builder = Mailboxes::builder(&config).listener(self.listener(variable)?).local(local).peers(&peers);
             builder = builder.model_name(self.model).accept_other_versions(self.cluster.settings.accept_other_versions);
             if delivery == Delivery::Durable {
-                builder = builder.durable(&self.wal()?, variable);
+                builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
             }
             let mailboxes = builder.open()?;
             self.drain(&mailboxes);
@@ -313,9 +333,9 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     pub fn shared<T: Clone + Send + 'static>(
         &self,
         name: &str,
-        make: impl FnOnce() -> Result<T, super::BoxError>,
-    ) -> Result<T, super::BoxError> {
-        self.core.shared(&format!("the shared value {name}"), make)
+        make: impl FnOnce() -> Result<T, BoxError>,
+    ) -> Result<T, BoxError> {
+        self.core.root().shared(&format!("the shared value {name}"), make)
     }
 
     /// Makes the node wait at shutdown until the peers have taken the messages sent through `mailboxes`. The node does
@@ -409,7 +429,8 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
         core.provided(self.position, parameter).ok_or_else(|| match core.resources.lock().channels {
             None => core.ended(),
             Some(_) => Error::new(format!(
-                "`{parameter}` of `{}` has no handle of the type `{}`: a `bind_` method must `provide` one",
+                "`{parameter}` of `{}` has no handle of the type `{}`: a `bind_` method must `provide` one, and the \
+                 queues of a client exist only after its `unpair_` method",
                 core.plan.describe(self.position),
                 type_name::<T>(),
             )),
@@ -477,6 +498,28 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// Makes `handle` available as [`Process::handle`], under the name of the parameter.
     pub fn provide<T: Clone + Send + 'static>(&self, handle: T) {
         self.core().provide(self.target.process, self.target.parameter, handle);
+    }
+
+    /// Returns a queue that the process reads. Its `InputSender` becomes the [handle](Process::handle) of the
+    /// parameter.
+    ///
+    /// # Errors
+    /// Never fails. The result has the type that a `bind_` method expects, as in `.bind_wish(BindContext::input)`.
+    pub fn input<T: Data>(&self) -> Result<Input<T>, BoxError> {
+        let (sender, queue) = resource::input(self.settings().capacity.unwrap_or(CAPACITY));
+        self.provide(sender);
+        Ok(queue)
+    }
+
+    /// Returns a queue that the process writes. Its `OutputReceiver` becomes the [handle](Process::handle) of the
+    /// parameter.
+    ///
+    /// # Errors
+    /// Never fails. The result has the type that a `bind_` method expects, as in `.bind_told(BindContext::output)`.
+    pub fn output<T: Data>(&self) -> Result<Output<T>, BoxError> {
+        let (queue, receiver) = resource::output(self.settings().capacity.unwrap_or(CAPACITY));
+        self.provide(receiver);
+        Ok(queue)
     }
 
     /// Returns the node's mailboxes for the parameter's variable, with an inbox for each local process that uses the

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 
-use super::cluster::{NodeSpec, ResourceSettings, Settings};
+use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
+use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
 use crate::value::Value;
 
@@ -27,6 +28,13 @@ pub(super) struct Plan {
     pub(super) resources: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// The descriptions of the bindings that the program must supply and does not.
     pub(super) missing: BTreeSet<String>,
+    /// The plain variables that are durable.
+    pub(super) durable_variables: BTreeSet<&'static str>,
+    /// The [patterns](super::stored) of all other durable state.
+    pub(super) durable: BTreeSet<String>,
+    /// The patterns that the program replaces, each with its replacement.
+    pub(super) stored_names: BTreeMap<String, String>,
+    pub(super) embedded: Vec<EmbeddedModel>,
 }
 
 pub(super) struct PlannedProcess {
@@ -90,6 +98,20 @@ impl ResourceSettings {
 }
 
 impl Plan {
+    /// Adds an embedded model, whose settings and missing bindings become those of this one.
+    pub(super) fn embed(&mut self, model: EmbeddedModel) -> Result<()> {
+        // The name of a model tells its channels from those of the others.
+        if self.embedded.iter().any(|other| other.name == model.name) {
+            return Err(Error::new(format!("the model `{}` is embedded twice: call `embed` once for it", model.name)));
+        }
+        for (name, settings) in &model.plan.resources {
+            self.resources.entry(name).or_default().extend(settings);
+        }
+        self.missing.extend(model.plan.missing.iter().cloned());
+        self.embedded.push(model);
+        Ok(())
+    }
+
     /// Fails if the program does not supply a binding that the model leaves open.
     pub(super) fn check_bindings(&self) -> Result<()> {
         if self.missing.is_empty() {
@@ -122,6 +144,9 @@ impl Plan {
                     (None, None) => ties.extend(writers.values().map(tie)),
                 }
             }
+        }
+        for EmbeddedModel { plan, partners, .. } in &self.embedded {
+            ties.extend(plan.ties().into_iter().map(|(one, other, shared)| (partners[one], partners[other], shared)));
         }
         ties.retain(|(first, second, _)| first != second);
         ties
@@ -178,9 +203,7 @@ impl Plan {
         if self.processes.iter().enumerate().all(is_here) {
             return (*name).to_owned();
         }
-        let id = id.to_string();
-        let words = id.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        words.fold((*name).to_owned(), |name, word| format!("{name}-{word}"))
+        name_with_id(name, id)
     }
 
     /// Returns the processes that an item of [`NodeSpec::processes`] selects.

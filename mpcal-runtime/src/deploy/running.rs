@@ -15,7 +15,7 @@ use super::error::{Error, Result};
 use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
-use crate::host;
+use crate::host::{self, Boxed};
 use crate::resource::Monitor;
 use crate::value::Data;
 
@@ -31,14 +31,14 @@ pub(super) struct Tasks {
     pub(super) node: Node,
     pub(super) services: JoinSet<Result<()>>,
     pub(super) _monitor: Monitor,
+    /// `true` if a signal has stopped the archetypes.
+    pub(super) is_interrupted: bool,
 }
 
 impl Drop for Tasks {
     fn drop(&mut self) {
         self.core.stop.stop();
-        // The guard is released first, because dropping a handle of the program may call back into the node.
-        let resources = std::mem::take(&mut *self.core.resources.lock());
-        drop(resources);
+        self.core.release();
     }
 }
 
@@ -75,22 +75,27 @@ impl Tasks {
 
     async fn join_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
         let stop = self.core.stop.clone();
-        let mut joined = pin!(self.join());
-        tokio::select! {
-            biased;
-            ended = &mut joined => return ended,
-            () = signal => stop.stop(),
-        }
-        joined.await
+        let ended = {
+            let mut joined = pin!(self.join());
+            tokio::select! {
+                biased;
+                ended = &mut joined => return ended,
+                () = signal => stop.stop(),
+            }
+            joined.await
+        };
+        self.is_interrupted = true;
+        ended
     }
 
     /// Waits until the node's messages are delivered and its calls have ended, or the time limit has passed.
     async fn drain(&mut self) {
         let limit = self.core.cluster.settings.drain;
-        let drains: Vec<_> = self.core.resources.lock().drains.iter().map(|drain| drain()).collect();
+        let drains = self.core.drains();
         if host::timeout(limit, join_all(drains)).await.is_err() {
             tracing::warn!(?limit, "shutting down with undelivered messages or unfinished calls");
         }
+        host::sleep(LINGER).await;
     }
 
     /// Closes the log, which releases the last replies, and lets the services end.
@@ -108,7 +113,6 @@ impl Tasks {
         let outcome = self.join_until(signal).await;
         if outcome.is_ok() {
             self.drain().await;
-            host::sleep(LINGER).await;
         }
         self.close(outcome).await
     }
@@ -187,6 +191,12 @@ impl<C: Any + Send + Sync> RunningNode<C> {
         self.run_until(signal).await
     }
 
+    /// Returns `true` if a signal ended [`run`](Self::run) or [`run_until`](Self::run_until) before the archetypes did.
+    #[must_use]
+    pub fn is_interrupted(&self) -> bool {
+        self.tasks.is_interrupted
+    }
+
     /// Stops the archetypes, and shuts the node down [gracefully](Self::run_until).
     ///
     /// # Errors
@@ -210,19 +220,28 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         if placement.iter().enumerate().any(|(process, node)| (*node == own) != core.is_local(process)) {
             return Err(Error::new(format!("the processes of `{}` change only when it restarts", self.name())));
         }
-        let addresses = addresses(&cluster.nodes, &placement);
-        core.resources.lock().address_books.iter_mut().for_each(|update| update(&addresses));
+        core.update_addresses(&addresses(&cluster.nodes, &placement));
         Ok(())
     }
 }
 
-/// All nodes of a cluster, started in this operating-system process.
+/// The nodes of a cluster that run in this operating-system process.
 pub struct RunningCluster<C> {
-    pub(super) cluster: Cluster<C>,
-    pub(super) nodes: Vec<RunningNode<C>>,
+    cluster: Cluster<C>,
+    nodes: Vec<RunningNode<C>>,
+    /// `true` if other programs run some nodes of the cluster.
+    has_remote_peers: bool,
+    /// The future that completes on a termination signal, between two calls that wait for it.
+    signal: Option<Boxed<()>>,
+    is_interrupted: bool,
 }
 
 impl<C: Any + Send + Sync> RunningCluster<C> {
+    pub(super) fn new(cluster: Cluster<C>, nodes: Vec<RunningNode<C>>) -> Self {
+        let has_remote_peers = nodes.len() < cluster.nodes.len();
+        Self { cluster, nodes, has_remote_peers, signal: None, is_interrupted: false }
+    }
+
     /// Returns the description of the cluster, in which each port 0 is replaced by the port that was chosen.
     #[must_use]
     pub fn cluster(&self) -> &Cluster<C> {
@@ -238,7 +257,7 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     fn position(&self, name: &str) -> Result<usize> {
         self.cluster.position(name)?;
         let position = self.nodes.iter().position(|node| node.name() == name);
-        position.ok_or_else(|| Error::new(format!("the node `{name}` was taken out of the cluster")))
+        position.ok_or_else(|| Error::new(format!("the node `{name}` was taken out, or runs in another program")))
     }
 
     /// Returns the node `name`.
@@ -255,6 +274,17 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// Fails if there is no such node.
     pub fn take(&mut self, name: &str) -> Result<RunningNode<C>> {
         self.position(name).map(|position| self.nodes.remove(position))
+    }
+
+    /// Drops the node of the process `id`, which looks like a crash to its peers.
+    /// [`Deployment::restart`](super::Deployment::restart) starts it again.
+    ///
+    /// # Errors
+    /// Fails if that node does not run here.
+    pub fn kill(&mut self, id: impl Data) -> Result<()> {
+        let position = self.position(self.cluster.node_of(id)?)?;
+        drop(self.nodes.remove(position));
+        Ok(())
     }
 
     /// Adds a node, such as one that was [taken](Self::take) out and started again.
@@ -308,29 +338,80 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         }
     }
 
+    /// Waits for `work` and returns its result, unless a node fails first. The nodes keep running afterwards.
+    ///
+    /// # Errors
+    /// Returns the error of `work`, or the first failure of any node.
+    pub async fn watch<T, E: From<Error>>(&mut self, work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+        tokio::select! {
+            biased;
+            Err(error) = self.join() => Err(error.into()),
+            outcome = work => outcome,
+        }
+    }
+
     /// Runs the nodes until all archetypes end, one node fails or `signal` completes. Then closes the nodes' logs.
     ///
-    /// The nodes do not wait for undelivered messages, because their receivers have stopped too.
+    /// The nodes wait for undelivered messages only if other programs run a part of the cluster.
     ///
     /// # Errors
     /// Returns the first failure of any node.
     pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
+        self.run_nodes(signal, |_| true).await
+    }
+
+    async fn run_nodes(
+        &mut self,
+        signal: impl Future<Output = ()>,
+        is_awaited: impl Fn(&NodeHandle<C>) -> bool,
+    ) -> Result<Counters> {
         let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
-        let stop = || handles.iter().for_each(NodeHandle::stop);
-        let outcome = {
-            let mut joined = pin!(self.join());
+        let (outcome, is_interrupted) = {
+            let mut joined = pin!(self.join_nodes(is_awaited));
             tokio::select! {
                 biased;
-                ended = &mut joined => ended,
+                ended = &mut joined => (ended, false),
                 () = signal => {
-                    stop();
-                    joined.await
+                    handles.iter().for_each(NodeHandle::stop);
+                    (joined.await, true)
                 }
             }
         };
-        stop();
+        self.is_interrupted |= is_interrupted;
+        let closed = self.close(outcome.is_ok()).await;
+        outcome.and_then(|counters| closed.map(|()| counters))
+    }
+
+    /// Stops the nodes and closes their logs. `is_graceful` is `false` after a failure.
+    async fn close(&mut self, is_graceful: bool) -> Result<()> {
+        self.nodes.iter().for_each(|node| node.stop());
+        if is_graceful && self.has_remote_peers {
+            join_all(self.nodes.iter_mut().map(|node| node.tasks.drain())).await;
+        }
         let closed = join_all(self.nodes.iter_mut().map(|node| node.tasks.close(Ok(Counters::default())))).await;
-        std::iter::once(outcome).chain(closed).collect::<Result<_>>().map(sum)
+        closed.into_iter().try_for_each(|closed| closed.map(drop))
+    }
+
+    /// Registers a `callback` that is called with each node once readiness is reported, as by [`run`](Self::run). From
+    /// then on, a termination signal causes a graceful shutdown.
+    pub fn when_ready(&mut self, callback: impl FnOnce(&NodeHandle<C>) + Clone + Send + 'static) {
+        for node in &mut self.nodes {
+            let (callback, handle) = (callback.clone(), node.handle());
+            node.tasks.node.when_ready(move || callback(&handle));
+        }
+    }
+
+    /// Returns the future that completes on Ctrl-C or `SIGTERM`, and reports readiness if it is new.
+    fn take_signal(&mut self) -> Boxed<()> {
+        if self.is_interrupted {
+            return Box::pin(ready(()));
+        }
+        self.signal.take().unwrap_or_else(|| {
+            let signal = Box::pin(process::shutdown_signal());
+            process::notify_ready();
+            self.nodes.iter_mut().for_each(|node| node.tasks.node.call_ready_callbacks());
+            signal
+        })
     }
 
     /// Reports readiness, and [runs](Self::run_until) the nodes until Ctrl-C or `SIGTERM`.
@@ -338,9 +419,51 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Returns the first failure of any node.
     pub async fn run(&mut self) -> Result<Counters> {
-        let signal = process::shutdown_signal();
-        process::notify_ready();
+        let signal = self.take_signal();
         self.run_until(signal).await
+    }
+
+    /// Runs the nodes like [`run`](Self::run), but only until the archetypes have ended on each node that runs an
+    /// instance of one process declaration. Returns the statistics of those nodes. `H` is the declaration's generated
+    /// handle type. If no instance runs in this program, the method waits for all nodes.
+    ///
+    /// # Errors
+    /// Returns the first failure of any node.
+    pub async fn run_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
+        let (signal, is_absent) = (self.take_signal(), self.processes::<H>().is_empty());
+        self.run_nodes(signal, move |node| is_absent || !node.processes::<H>().is_empty()).await
+    }
+
+    /// Reports readiness, and waits for `work` like [`watch`](Self::watch). Ctrl-C or `SIGTERM` cancels the work and
+    /// shuts the nodes down, and the result is then `None`.
+    ///
+    /// # Errors
+    /// Returns the error of `work` or the first failure of any node, after the nodes have shut down.
+    pub async fn run_during<T, E: From<Error>>(
+        &mut self,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> Result<Option<T>, E> {
+        let mut signal = self.take_signal();
+        let outcome = tokio::select! {
+            biased;
+            () = &mut signal => Ok(None),
+            outcome = self.watch(work) => outcome.map(Some),
+        };
+        match &outcome {
+            Ok(Some(_)) => self.signal = Some(signal),
+            Ok(None) => {
+                self.is_interrupted = true;
+                self.close(true).await?;
+            }
+            Err(_) => drop(self.close(false).await),
+        }
+        outcome
+    }
+
+    /// Returns `true` if a signal ended [`run`](Self::run) or one of its variants.
+    #[must_use]
+    pub fn is_interrupted(&self) -> bool {
+        self.is_interrupted
     }
 
     /// Stops the archetypes of all nodes, and closes their logs.

@@ -10,7 +10,7 @@ mod standard;
 mod variables;
 
 use std::any::Any;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(super) use self::standard::Port;
 pub(super) use self::standard::{service_factory, Console, ServiceFactory};
 pub use self::variables::Variable;
 use super::cluster::ResourceSettings;
-use super::error::{Error, Result};
+use super::error::{list, BoxError, Error, Result};
 use super::node::{NodeCore, Target, FINAL_STATE};
 use super::plan::{Claim, Plan, PlannedProcess};
 pub use crate::__deployment as deployment;
@@ -31,6 +31,8 @@ use crate::exec::archetype::{Archetype, Model};
 use crate::exec::driver::Driver;
 use crate::exec::node::Node;
 use crate::exec::stepper::Stepper;
+use crate::host::Boxed;
+use crate::resource::Shared;
 pub use crate::resource::{Delivery, InputSender, OutputReceiver};
 pub use crate::standard::ClientHandle;
 use crate::standard::Own;
@@ -38,7 +40,7 @@ pub use crate::txn::binding::erased::Erased;
 use crate::txn::mapping::MappingMacro;
 use crate::value::{Atom, Data, Eval, Str, Value};
 
-/// A model with generated wiring. It is implemented for the model's `Variables`, which supply the initial values.
+/// A model with generated wiring. It is implemented for the model's `Variables`.
 pub trait Wiring: Model<Constants: Any + Clone> {
     /// The name of the model.
     const NAME: &'static str;
@@ -56,7 +58,7 @@ pub trait Wiring: Model<Constants: Any + Clone> {
     fn identify(constants: &Self::Constants) -> Eval<Identity>;
 
     /// Visits each archetype instance.
-    fn wire(&self, constants: &Arc<Self::Constants>, node: &mut NodeWiring<'_>) -> Result<()>;
+    fn wire(constants: &Arc<Self::Constants>, node: &mut NodeWiring<'_>) -> Result<()>;
 }
 
 /// A source of the values of constants, such as a cluster file.
@@ -99,6 +101,9 @@ own_index!(i64, Str, Atom, Value);
 /// The closure of a `bind_` method, without the types of the constants and of the process id.
 pub(super) type Binder<I, R, W> = Box<dyn Fn(&Arc<NodeCore>, &Target) -> Result<Erased<I, R, W>> + Send + Sync>;
 
+/// The closure of a `set_` method, which returns the argument of the process with the given id.
+pub(super) type Argument<I, T> = Box<dyn Fn(&I) -> T + Send + Sync>;
+
 /// The parts of the wiring that the program supplies.
 #[derive(Clone, Default)]
 pub(super) struct Bindings {
@@ -106,6 +111,12 @@ pub(super) struct Bindings {
     pub(super) binders: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
     /// The [`ServiceFactory`] of each `call_` method that was called.
     pub(super) services: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
+    /// The [`Argument`] of each `set_` method that was called.
+    pub(super) arguments: BTreeMap<&'static str, Arc<dyn Any + Send + Sync>>,
+    /// The bindings of the `Requests` that are not paired with their `Replies`.
+    pub(super) unpaired: BTreeSet<&'static str>,
+    /// The [patterns](super::stored) that the program replaces, each with its replacement.
+    pub(super) stored_names: BTreeMap<String, String>,
     /// `true` if a parameter without a binding runs its mapping macro in memory.
     pub(super) is_in_memory: bool,
 }
@@ -120,6 +131,13 @@ pub(super) struct Start<'a> {
 }
 
 type Spawn = Box<dyn FnOnce(&mut Node)>;
+
+/// The archetypes and services of a node, which start once all of its resources are open.
+#[derive(Default)]
+pub(super) struct Launches {
+    pub(super) spawns: Vec<Spawn>,
+    pub(super) services: Vec<Boxed<Result<(), BoxError>>>,
+}
 
 pub(super) enum Mode<'a> {
     Survey(&'a mut Plan),
@@ -137,6 +155,20 @@ pub struct NodeWiring<'a> {
 impl<'a> NodeWiring<'a> {
     pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
         Self { mode, bindings, count: 0 }
+    }
+
+    /// Returns all variables of the model if its mapping macros run in memory. Otherwise returns `None`, and evaluates
+    /// nothing, because the initial values may depend on checker-only constants.
+    pub fn variables<M: Wiring>(&self, constants: &M::Constants) -> Result<Option<M>> {
+        let variables = self.bindings.is_in_memory.then(|| M::new(constants)).transpose();
+        variables.map_err(|cause| match M::PLACEHOLDERS {
+            [] => Error::from(cause),
+            names => Error::new(format!(
+                "cannot evaluate the initial values for `in_memory`: {cause}; they may depend on a checker-only \
+                 constant that has no value: assign {} in the model's `.cfg` file",
+                list(names)
+            )),
+        })
     }
 
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
@@ -161,10 +193,17 @@ pub struct ProcessWiring<'p, 'a> {
 }
 
 impl<'a> ProcessWiring<'_, 'a> {
+    /// Returns the argument that the program passed to the method `name`, or else the result of `default`.
+    pub fn argument<I: Data, T: Data>(&self, name: &str, id: &I, default: impl FnOnce() -> Eval<T>) -> Eval<T> {
+        let Some(given) = self.node.bindings.arguments.get(name) else { return default() };
+        Ok(given.downcast_ref::<Argument<I, T>>().expect("a `set_` method has the type of its parameter")(id))
+    }
+
     /// Starts to describe the `ref` parameter `name`.
     pub fn parameter<I, R, W>(&mut self, name: &'static str) -> Parameter<'_, 'a, I, R, W> {
         let target = Target { process: self.position, parameter: name, binding: name, variable: None, is_joint: false };
-        let usage = Usage { target, name: self.name, id: self.id.clone(), keys: None, is_written: false };
+        let usage =
+            Usage { target, name: self.name, id: self.id.clone(), keys: None, domain: Vec::new(), is_written: false };
         Parameter { node: self.node, usage, types: PhantomData }
     }
 
@@ -174,13 +213,24 @@ impl<'a> ProcessWiring<'_, 'a> {
     }
 
     /// Runs an archetype whose label and local variables survive a crash.
-    pub fn spawn_durable<A: Archetype>(self, archetype: A) -> Result<()> {
-        if let Mode::Start(start) = &self.node.mode {
-            let name = format!("{}({})", archetype.name(), self.id);
-            let stepper = Stepper::durable(archetype, &start.core.wal()?, &name)?;
-            self.drive(stepper);
+    pub fn spawn_durable<A: Archetype>(mut self, archetype: A) -> Result<()> {
+        if let Some((core, name)) = self.storage(format!("{}(_)", archetype.name()))? {
+            self.drive(Stepper::durable(archetype, &core.wal()?, &name)?);
         }
         Ok(())
+    }
+
+    /// Returns the node and the stored name of the process's durable state `pattern`, or `None` in a survey.
+    fn storage(&mut self, pattern: String) -> Result<Option<(Arc<NodeCore>, String)>> {
+        match &mut self.node.mode {
+            Mode::Survey(plan) => {
+                plan.durable.insert(pattern);
+                Ok(None)
+            }
+            Mode::Start(Start { core, .. }) => {
+                Ok(Some((Arc::clone(core), core.stored_name(&pattern, Some(&self.id))?)))
+            }
+        }
     }
 
     fn drive<A: Archetype>(self, stepper: Stepper<A>) {
@@ -201,6 +251,8 @@ struct Usage {
     id: Value,
     /// The values of the first index that the process uses, or `None` if they are known only when it runs.
     keys: Option<Vec<Value>>,
+    /// The domain of the variable's initial value, if the resource depends on it.
+    domain: Vec<Value>,
     is_written: bool,
 }
 
@@ -212,7 +264,11 @@ impl Usage {
 
     /// Returns a name that no other process or parameter has.
     fn own_name(&self) -> String {
-        format!("{}({}).{}", self.name, self.id, self.target.parameter)
+        super::stored::fill(&self.own_pattern(), Some(&self.id))
+    }
+
+    fn own_pattern(&self) -> String {
+        format!("{}(_).{}", self.name, self.target.parameter)
     }
 
     /// Records that the process uses a variable in the memory of its node.
@@ -234,9 +290,9 @@ impl Usage {
     }
 
     /// Returns the resource that runs `mapping` itself, and logs that the environment is not a real one.
-    fn in_memory<T: MappingMacro>(&self, mapping: &str, resource: T) -> Erased<T::Index, T::Read, T::Write> {
+    fn in_memory<T: MappingMacro>(&self, mapping: &str, resource: Option<T>) -> Erased<T::Index, T::Read, T::Write> {
         tracing::info!("`{}` has no binding, so it runs the mapping macro `{mapping}` in memory", self.own_name());
-        Erased::new(resource)
+        Erased::new(resource.expect("a node with a missing binding starts only if the macros run in memory"))
     }
 
     /// Records a use of the variable's in-memory mapping macro, or that the program must call `method` instead.
@@ -304,11 +360,21 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         }
     }
 
+    /// Declares the indices of a standard resource, which are the domain of the variable's `initial` value.
+    pub fn domain(mut self, initial: &Shared<impl Data>) -> Self {
+        self.usage.domain = match initial.load().to_value() {
+            Value::Function(function) => function.keys().collect(),
+            Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
+            _ => Vec::new(),
+        };
+        self
+    }
+
     /// Binds a parameter whose mapping macro has no standard resource. `in_memory` runs the macro itself.
     pub fn custom(
         self,
         mapping: &'static str,
-        in_memory: impl MappingMacro<Index = I, Read = R, Write = W>,
+        in_memory: Option<impl MappingMacro<Index = I, Read = R, Write = W>>,
     ) -> Result<Erased<I, R, W>> {
         let bindings = self.node.bindings;
         let survey = |usage: &Usage, plan: &mut Plan| {
@@ -373,6 +439,26 @@ macro_rules! __deployment {
             #[must_use]
             pub fn in_memory(self) -> Self {
                 Self(self.0.in_memory())
+            }
+
+            /// Makes the log store the durable state `name` as `stored`, such as the name that an earlier version used.
+            ///
+            /// `_` stands for an index or a process id, as in `total`, `accounts[_]`, `Server(_)` or `Server(_).queue`.
+            /// `stored` may leave it out if no node has two instances of the state.
+            #[must_use]
+            pub fn stored_as(self, name: &str, stored: &str) -> Self {
+                Self(self.0.stored_as(name, stored))
+            }
+
+            /// Runs a second model on the same nodes, with their ports and logs. `inner` returns its deployment, given
+            /// this model's constants. Each of its processes runs beside the process of this model with the same id.
+            #[must_use]
+            pub fn embed<M, D>(self, inner: impl Fn(&Constants) -> D + Send + Sync + 'static) -> Self
+            where
+                M: $crate::deploy::Deployable,
+                D: ::std::ops::Deref<Target = $crate::deploy::Deployment<M>>,
+            {
+                Self(self.0.embed(inner))
             }
 
             /// Calls `prepare` whenever a node starts, before it opens any resource. It can register migrations.

@@ -6,10 +6,12 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{pending, Future};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 
-use mpcal_runtime::deploy::wiring::Wiring;
-use mpcal_runtime::deploy::{self, BoxError, Cluster, Deployment, NodeHandle, NodeSpec, ProcessHandle, Settings};
+use mpcal_runtime::deploy::{
+    self, BoxError, Cluster, Deployable, Deployment, NodeHandle, NodeSpec, ProcessHandle, Settings,
+};
 use mpcal_runtime::host::Boxed;
 use tokio::sync::watch;
 
@@ -37,6 +39,8 @@ pub struct SimulatedCluster {
     constants: Arc<dyn Any + Send + Sync>,
     /// The nodes that are up, by name.
     running: Arc<watch::Sender<BTreeMap<String, AnyNode>>>,
+    /// `true` if a node that has crashed stays down.
+    is_fail_stop: Arc<AtomicBool>,
 }
 
 /// The entry of one incarnation in [`SimulatedCluster::running`]. Dropping it removes the entry.
@@ -61,7 +65,7 @@ impl Simulation {
     ///
     /// # Panics
     /// If a constant has no value, or if an `ASSUME` of the model does not hold.
-    pub fn deploy<M: Wiring>(&mut self, deployment: &Deployment<M>) -> SimulatedCluster {
+    pub fn deploy<M: Deployable>(&mut self, deployment: &Deployment<M>) -> SimulatedCluster {
         self.deploy_cluster(deployment, &default_layout(deployment))
     }
 
@@ -69,17 +73,33 @@ impl Simulation {
     /// [`deploy`](Self::deploy) to change the cluster's settings, or to put several processes on one node.
     ///
     /// A node that cannot start, for example because a binding is missing, fails the run.
-    pub fn deploy_cluster<M: Wiring>(
+    pub fn deploy_cluster<M: Deployable>(
         &mut self,
         deployment: &Deployment<M>,
         cluster: &Cluster<M::Constants>,
     ) -> SimulatedCluster {
-        let names = cluster.names().map(str::to_owned).collect();
-        let (layout, constants) =
-            (Arc::new((cluster.nodes.clone(), cluster.settings.clone())), cluster.constants.clone());
-        let simulated =
-            SimulatedCluster { names, layout, constants, running: Arc::new(watch::Sender::new(BTreeMap::new())) };
-        for name in cluster.names() {
+        self.deploy_except(deployment, cluster, &[])
+    }
+
+    /// Adds the nodes of `cluster` like [`deploy_cluster`](Self::deploy_cluster), except those named in `spared`. The
+    /// workload can [start](Deployment::start) these itself, so that they never crash.
+    ///
+    /// # Panics
+    /// If `cluster` has no node with one of the names in `spared`.
+    pub fn deploy_except<M: Deployable>(
+        &mut self,
+        deployment: &Deployment<M>,
+        cluster: &Cluster<M::Constants>,
+        spared: &[&str],
+    ) -> SimulatedCluster {
+        let all: Vec<_> = cluster.names().collect();
+        assert!(spared.iter().all(|name| all.contains(name)), "cannot spare {spared:?}: the nodes are {all:?}");
+        let names = all.into_iter().filter(|name| !spared.contains(name)).map(str::to_owned).collect();
+        let running = Arc::new(watch::Sender::new(BTreeMap::new()));
+        let layout = Arc::new((cluster.nodes.clone(), cluster.settings.clone()));
+        let constants = cluster.constants.clone();
+        let simulated = SimulatedCluster { names, layout, constants, running, is_fail_stop: Arc::default() };
+        for name in simulated.names() {
             self.node(name, simulated.program(deployment, cluster, name));
         }
         simulated
@@ -92,7 +112,7 @@ impl Simulation {
     ///
     /// # Panics
     /// In the cases of [`deploy`](Self::deploy).
-    pub fn upgrade_deployment<M: Wiring>(
+    pub fn upgrade_deployment<M: Deployable>(
         &mut self,
         simulated: &SimulatedCluster,
         deployment: &Deployment<M>,
@@ -108,27 +128,28 @@ impl Simulation {
     ///
     /// # Panics
     /// If `cluster` does not have the nodes of `simulated`.
-    pub fn upgrade_cluster<M: Wiring>(
+    pub fn upgrade_cluster<M: Deployable>(
         &mut self,
         simulated: &SimulatedCluster,
         deployment: &Deployment<M>,
         cluster: &Cluster<M::Constants>,
     ) -> &mut Self {
-        let (old, new): (_, Vec<_>) = (simulated.names(), cluster.names().collect());
+        let old: Vec<_> = simulated.layout.0.iter().map(|node| &node.name).collect();
+        let new: Vec<_> = cluster.names().collect();
         assert!(
             old.len() == new.len() && old.iter().all(|name| new.contains(&name.as_str())),
             "the upgrade has the nodes {new:?}, but the cluster has {old:?}: pass a `Cluster` with the same names"
         );
         let mut cluster = cluster.clone();
         cluster.settings.accept_other_versions = true;
-        for name in cluster.names() {
+        for name in simulated.names() {
             self.upgrade(name, simulated.program(deployment, &cluster, name));
         }
         self
     }
 }
 
-fn default_layout<M: Wiring>(deployment: &Deployment<M>) -> Cluster<M::Constants> {
+fn default_layout<M: Deployable>(deployment: &Deployment<M>) -> Cluster<M::Constants> {
     deployment.loopback(BASE_PORT).unwrap_or_else(|error| panic!("cannot deploy {}: {error}", M::NAME))
 }
 
@@ -137,6 +158,11 @@ impl SimulatedCluster {
     #[must_use]
     pub fn names(&self) -> &[String] {
         &self.names
+    }
+
+    /// Makes each node stay down after its first crash, for a model whose processes do not recover.
+    pub fn never_restart(&self) {
+        self.is_fail_stop.store(true, Ordering::Relaxed);
     }
 
     /// Returns the node `name`, or `None` if it is down or runs a model whose constants do not have the type `C`.
@@ -187,7 +213,7 @@ impl SimulatedCluster {
     }
 
     /// Returns the program of the node `name`.
-    fn program<M: Wiring>(
+    fn program<M: Deployable>(
         &self,
         deployment: &Deployment<M>,
         cluster: &Cluster<M::Constants>,
@@ -204,7 +230,11 @@ impl SimulatedCluster {
             }
         });
         let (cluster, name) = (cluster.clone(), name.to_owned());
-        move || Box::pin(deployment.run_node(&cluster, &name)) as Boxed<_>
+        let (is_fail_stop, mut has_started) = (self.is_fail_stop.clone(), false);
+        move || match std::mem::replace(&mut has_started, true) && is_fail_stop.load(Ordering::Relaxed) {
+            true => Box::pin(pending()) as Boxed<_>,
+            false => Box::pin(deployment.run_node(&cluster, &name)),
+        }
     }
 }
 

@@ -57,7 +57,7 @@ CONSTANTS Sensors, Hub, Watch, MaxFaults
       };
   }
 
-  archetype Watcher(ref down[_], ref levels[_], ref lost)
+  archetype Watcher(ref down[_], ref levels[_], ref lost, ref alarms[_][_])
   {
     watch:
       while (TRUE) {
@@ -65,6 +65,7 @@ CONSTANTS Sensors, Hub, Watch, MaxFaults
           await levels[s] > 0;
           await down[s];
           lost := lost \cup {s};
+          alarms[s][2] := alarms[s][1] + levels[s];
         };
       };
   }
@@ -76,11 +77,13 @@ CONSTANTS Sensors, Hub, Watch, MaxFaults
     down = [s \in Sensors |-> FALSE];
     \* @durable
     levels = [s \in Sensors |-> 0];
+    \* @durable
+    alarms = [s \in Sensors |-> [n \in 1..2 |-> 10]];
     tick = FALSE;
     crash = FALSE;
     approval = <<>>;
     lease = <<>>;
-    faults = MaxFaults;
+    faults \in 1..MaxFaults;
 
   process (sensor \in Sensors) == instance Sensor(ref net[_], ref gauge[_], ref polls[_], ref crash, ref lease)
     mapping net[_] via LossyLink(ref faults)
@@ -96,7 +99,7 @@ CONSTANTS Sensors, Hub, Watch, MaxFaults
     mapping approval via Call(ref faults, BOOLEAN)
     mapping lease via LeaseGrant(ref faults, FALSE);
 
-  process (watcher = Watch) == instance Watcher(ref down[_], ref levels[_], {})
+  process (watcher = Watch) == instance Watcher(ref down[_], ref levels[_], {}, ref alarms[_][_])
     mapping down[_] via FailureDetector(ref faults);
 
   process (weather = "weather")

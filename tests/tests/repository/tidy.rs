@@ -300,7 +300,7 @@ fn generated_lock_service_is_short() {
     let text = fs::read_to_string(root().join("tests/snapshots/locksvc.rs")).unwrap();
     let (model, wiring) = text.split_once("pub fn deployment()").unwrap();
     let counts = [model, wiring].map(|part| part.lines().count());
-    assert!(counts[0] <= 460 && counts[1] <= 170, "the model and its deployment have {counts:?} lines");
+    assert!(counts[0] <= 460 && counts[1] <= 195, "the model and its deployment have {counts:?} lines");
 }
 
 /// A snapshot that is blessed on one machine must match on any other.

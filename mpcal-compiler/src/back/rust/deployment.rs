@@ -8,6 +8,7 @@
 //! The types that this module defines get their names after all others, so a deployment renames nothing.
 
 mod api;
+mod initial;
 pub(super) mod summary;
 mod uses;
 
@@ -16,8 +17,9 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
+pub(super) use self::initial::domains;
 use self::uses::Access;
-use super::code::{Code, GlobalAccess, Scope};
+use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::constants::{ConstantField, ProductionMethods};
 use super::expression::{rust, Rust, TemplatePart};
 use super::name_allocator::NameSet;
@@ -35,6 +37,18 @@ pub(super) fn is_implied(model: &Model) -> bool {
         || model.archetypes.iter().any(|archetype| archetype.is_durable)
 }
 
+/// Returns the delivery of a link, or `None` if `standard` is not a link.
+fn delivery(standard: Standard) -> Option<TokenStream> {
+    match standard {
+        Standard::ReliableLink | Standard::BoundedLink => Some(quote!(rt::wiring::Delivery::Reliable)),
+        Standard::LossyLink | Standard::ReorderingLink => Some(quote!(rt::wiring::Delivery::Relaxed)),
+        Standard::DurableLink => Some(quote!(rt::wiring::Delivery::Durable)),
+        Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
+        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
+        Standard::Requests | Standard::Replies | Standard::Call => None,
+    }
+}
+
 /// A process declaration that instantiates an archetype.
 struct Instance<'m> {
     /// The position of the declaration in the model.
@@ -44,10 +58,22 @@ struct Instance<'m> {
     /// The scope of the process's arguments and fixed indices.
     scope: Scope,
     slots: Vec<Slot<'m>>,
+    values: Vec<ValueParameter>,
     /// The name of the handle type.
     handle: Ident,
     /// The name of the `serve_` method.
     serve: String,
+}
+
+/// A value parameter of an instance, whose argument the program can replace.
+struct ValueParameter {
+    parameter: VariableId,
+    /// The name of the `set_` method.
+    method: String,
+    /// The Rust variable that holds the argument.
+    local: Ident,
+    /// The model's argument.
+    default: Rust,
 }
 
 /// A `ref` parameter of an instance.
@@ -90,14 +116,7 @@ impl Slot<'_> {
 
     /// Returns the delivery of the link that the parameter is mapped via, or `None` if it is not a link.
     fn delivery(&self) -> Option<TokenStream> {
-        match self.standard? {
-            Standard::ReliableLink | Standard::BoundedLink => Some(quote!(rt::wiring::Delivery::Reliable)),
-            Standard::LossyLink | Standard::ReorderingLink => Some(quote!(rt::wiring::Delivery::Relaxed)),
-            Standard::DurableLink => Some(quote!(rt::wiring::Delivery::Durable)),
-            Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
-            Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
-            Standard::Requests | Standard::Replies | Standard::Call => None,
-        }
+        delivery(self.standard?)
     }
 
     /// Returns `true` if the process changes the variable, by a write or by a mapping macro's read.
@@ -127,13 +146,15 @@ impl Emitter<'_> {
         let slots = instances.iter().flat_map(|instance| &instance.slots);
         let custom = slots.filter(|slot| slot.standard.is_none()).filter_map(|slot| slot.mapping);
         let markers: BTreeSet<_> = custom.map(|id| self.marker_name(id)).collect();
-        let wires = instances.iter().map(|instance| self.wire(instance, &instances));
+        let wires = instances.iter().map(|instance| self.wire(instance, &instances)).collect();
+        let (initial, wire) = self.with_initial_values(&ident(&types.take("InitialValues", "")), &instances, &wires);
         let (model, constants) = (&*self.model.name, self.constant_sources());
         let ProductionMethods { check, identity, .. } = self.production_methods();
         quote! {
             #deployment
             #(#handles)*
             #(impl<I: rt::Data, R: rt::Data, W: rt::Data> self::#markers for rt::wiring::Erased<I, R, W> {})*
+            #initial
             impl rt::wiring::Wiring for Variables {
                 const NAME: &'static str = #model;
 
@@ -144,12 +165,10 @@ impl Emitter<'_> {
                 }
 
                 fn wire(
-                    &self,
                     constants: &::std::sync::Arc<Constants>,
                     node: &mut rt::wiring::NodeWiring<'_>,
                 ) -> rt::deploy::Result<()> {
-                    #(#wires)*
-                    Ok(())
+                    #wire
                 }
             }
         }
@@ -177,15 +196,25 @@ impl Emitter<'_> {
             ..Scope::of_constants(rust!(constants))
         };
         let parameters = &self.model.archetypes[process.archetype.index()].parameters;
+        let mut values = Vec::new();
+        for (parameter, argument) in parameters.iter().copied().zip(&process.arguments) {
+            if let (Argument::Value(e), true) = (argument, self.is_value(parameter) && !self.is_slot(parameter)) {
+                let name = format!("{}_{}", snake(&process.name), snake(&self.model.variable(parameter).name));
+                let method = methods.take(&format!("set_{name}"), "_argument");
+                let (local, t) = (ident(&format!("{name}_{}", values.len())), &self.types.variables[parameter.index()]);
+                let default = self.owned(e, t, &scope);
+                scope.names.insert(parameter, Code::new(rust!(#local), ValueCategory::Place, t.clone()));
+                values.push(ValueParameter { parameter, method, local, default });
+            }
+        }
         let mut fixed = Vec::new();
         for variable in uses::fixed_variables(self.model, self.normal, process.archetype) {
-            let argument = parameters.iter().position(|p| *p == variable).map(|at| &process.arguments[at]);
-            let value = match (argument, &self.model.variable(variable).initial) {
-                (Some(Argument::Value(e)), _) => e,
-                (None, Initial::Value(e)) if uses::is_fixed(e, &fixed) => e,
-                _ => continue,
-            };
-            if !self.is_slot(variable) {
+            if values.iter().any(|value| value.parameter == variable) {
+                fixed.push(variable);
+                continue;
+            }
+            let Initial::Value(value) = &self.model.variable(variable).initial else { continue };
+            if uses::is_fixed(value, &fixed) && !parameters.contains(&variable) && !self.is_slot(variable) {
                 let t = &self.types.variables[variable.index()];
                 let code = Code::owned(self.owned(value, t, &scope), t.clone());
                 scope.names.insert(variable, code);
@@ -212,7 +241,7 @@ impl Emitter<'_> {
         let slots = parameters.iter().zip(&process.arguments).zip(&process.mappings).filter_map(slot).collect();
         let handle = ident(&types.take(&format!("{}Handle", pascal(&process.name)), ""));
         let serve = methods.take(&format!("serve_{}", snake(&process.name)), "_instance");
-        Instance { position, process, id_type, scope, slots, handle, serve }
+        Instance { position, process, id_type, scope, slots, values, handle, serve }
     }
 
     /// Generates a call for each distinct entry that a process uses. Returns `None` unless all indices are fixed.
@@ -311,7 +340,15 @@ impl Emitter<'_> {
         let declared = &self.model.archetypes[process.archetype.index()];
         let values = declared.parameters.iter().zip(&process.arguments).filter(|(p, _)| self.is_value(**p));
         let values = values.filter_map(|(parameter, argument)| {
-            Some((*parameter, self.process_argument((*position, process), *parameter, argument, None, scope)?))
+            let value = match instance.values.iter().find(|value| value.parameter == *parameter) {
+                Some(ValueParameter { local, .. }) => rust!(#local),
+                None => self.process_argument((*position, process), *parameter, argument, None, scope)?,
+            };
+            Some((*parameter, value))
+        });
+        let arguments = instance.values.iter().map(|ValueParameter { parameter, method, local, default }| {
+            let t = self.stored_type(*parameter);
+            quote!(let #local: #t = process.argument(#method, &#id, || Ok(#default))?;)
         });
         // Replies come last, because they use the client handle of the requests.
         let mut slots: Vec<_> = instance.slots.iter().collect();
@@ -333,7 +370,7 @@ impl Emitter<'_> {
         let durable = declared.locals.iter().map(|local| self.model.variable(*local)).filter(|local| local.is_durable);
         let durable = durable.map(|local| (&*local.name, self.name(&local.name)));
         let durable: Vec<_> =
-            durable.map(|(text, field)| quote!(.local(&process, #text, |state| &mut state.#field)?)).collect();
+            durable.map(|(text, field)| quote!(.local(&mut process, #text, |state| &mut state.#field)?)).collect();
         let spawn = match (declared.is_durable, durable.is_empty()) {
             (true, _) => quote!(process.spawn_durable(#new)?;),
             (false, true) => quote!(process.spawn(#new);),
@@ -342,7 +379,7 @@ impl Emitter<'_> {
                 process.spawn(archetype);
             },
         };
-        let body = quote!(if let Some(mut process) = node.process(#name, &#id) { #bind #spawn });
+        let body = quote!(if let Some(mut process) = node.process(#name, &#id) { #(#arguments)* #bind #spawn });
         let constants = Scope::of_constants(rust!(constants));
         match &process.selves {
             Initial::Element(e) => {
@@ -365,16 +402,16 @@ impl Emitter<'_> {
         let keys =
             slot.keys.as_deref().map(|keys| if keys.is_empty() { quote!(.nowhere()) } else { quote!(#(#keys)*) });
         let written = (slot.standard.is_none() && slot.is_written()).then(|| quote!(.written()));
+        let domain = slot.needs_domain().then(|| self.initial_variable(instance, slot));
+        let domain = domain.map(|initial| quote!(.domain(#initial)));
         let default = self.default_resource(instance, slot, all);
-        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #written.#default?), true)
+        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #domain #written.#default?), true)
     }
 
     /// Generates the method call that chooses the default resource of a parameter.
     fn default_resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
-        let Instance { position, process, scope, .. } = instance;
-        let initial = self.initial_variable(instance, slot);
-        let in_memory =
-            || self.process_argument((*position, process), slot.parameter, slot.argument, slot.mapping, scope);
+        let (process, initial) = (instance.process, self.initial_variable(instance, slot));
+        let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
             if let Some(mapping) = slot.mapping {
                 let (mapping, in_memory) = (&*self.model.mapping_macros[mapping.index()].name, in_memory());
@@ -383,6 +420,10 @@ impl Emitter<'_> {
             let is_durable = slot.global.is_some_and(|global| self.model.variable(global).is_durable);
             let (entry, arity) =
                 (self.rust_type(&slot.usage.stored), Literal::usize_unsuffixed(slot.types.indices.len()));
+            if let Some(paths) = self.entry_paths(slot) {
+                let method = if is_durable { quote!(durable_nested_entries) } else { quote!(nested_entries) };
+                return quote!(#method::<#entry, _>(#initial, #paths));
+            }
             return match (slot.types.indices.is_empty(), is_durable) {
                 (true, false) => quote!(variable(#initial)),
                 (true, true) => quote!(durable_variable(#initial)),
@@ -394,16 +435,16 @@ impl Emitter<'_> {
             (Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink, _)
             | (Standard::LossyLink | Standard::ReorderingLink, _) => {
                 let (types, delivery) = (self.link_of(slot, all).0, slot.delivery());
-                quote!(link::<#types>(#delivery, #initial))
+                quote!(link::<#types>(#delivery))
             }
             (Standard::Broadcast | Standard::LossyBroadcast, _) => {
                 let (types, delivery) = self.link_of(slot, all);
                 quote!(broadcast::<#types>(#delivery))
             }
-            (Standard::Timer | Standard::Timeout, _) => quote!(timer(#initial)),
-            (Standard::FailureDetector, _) => quote!(failure_detector(#initial)),
-            (Standard::Lease, _) => quote!(lease(#initial)),
-            (Standard::LeaseGrant, _) => quote!(lease_grant(#initial)),
+            (Standard::Timer | Standard::Timeout, _) => quote!(timer()),
+            (Standard::FailureDetector, _) => quote!(failure_detector()),
+            (Standard::Lease, _) => quote!(lease()),
+            (Standard::LeaseGrant, _) => quote!(lease_grant()),
             (Standard::Crash, _) => quote!(crash()),
             (Standard::Requests, None) => quote!(requests()),
             (Standard::Replies, None) => quote!(replies()),
@@ -427,6 +468,28 @@ impl Emitter<'_> {
         }
     }
 
+    /// Generates the closures that find an entry of a plain variable with several indices, for reading and for writing.
+    /// Returns `None` if an index or the entry needs a conversion.
+    fn entry_paths(&self, slot: &Slot<'_>) -> Option<TokenStream> {
+        if slot.types.indices.len() < 2 || self.is_slot(slot.usage.variable) {
+            return None;
+        }
+        let (mut entry, mut get, mut get_mut) = (self.whole_type(slot.usage), quote!(whole), quote!(whole));
+        for (n, index) in slot.types.indices.iter().enumerate() {
+            let at = Literal::usize_unsuffixed(n);
+            let key;
+            (key, entry) = match entry {
+                Type::Function(domain, range) if *domain == *index => (quote!(&index.#at), *range),
+                Type::Seq(item) if *index == Type::Int => (quote!(index.#at), *item),
+                _ => return None,
+            };
+            let tried = (n > 0).then(|| quote!(?));
+            (get, get_mut) = (quote!(#get #tried.at(#key)), quote!(#get_mut #tried.at_mut(#key)));
+        }
+        let index = self.index_type(&slot.types.indices);
+        (entry == slot.usage.stored).then(|| quote!(|whole, index: &#index| #get, |whole, index: &#index| #get_mut))
+    }
+
     /// Returns the index and message types and the delivery of the link over the variable of `slot`. All parameters
     /// over one variable share the mailboxes, so the first link among them decides.
     fn link_of(&self, slot: &Slot<'_>, all: &[Instance<'_>]) -> (TokenStream, TokenStream) {
@@ -440,7 +503,7 @@ impl Emitter<'_> {
         (quote!(rt::Value, rt::Value), quote!(rt::wiring::Delivery::#delivery))
     }
 
-    /// Generates a reference to the field of `Variables` that has the initial value of the parameter's variable.
+    /// Generates a reference to the field that has the initial value of the parameter's variable.
     fn initial_variable(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
         if let Some(global) = slot.global {
             let field = self.name(&self.model.variable(global).name);

@@ -31,17 +31,17 @@ enum PlainResource {
 }
 
 /// A global or per-process variable, which becomes a field of the generated `Variables` struct.
-struct VariableField {
-    name: Ident,
+pub(super) struct VariableField {
+    pub(super) name: Ident,
     doc: String,
     /// The type of the field: an `rt::Shared` or an `rt::OwnVariable`.
-    field_type: TokenStream,
+    pub(super) field_type: TokenStream,
     /// The Rust type of the variable's value. The generated `VariablesSnapshot` struct stores a copy of the value in a
     /// field of this type.
     value: TokenStream,
     /// The Rust expression that initializes the variable. It evaluates to the initial value. If `is_per_instance` is
     /// `true`, it evaluates to a complete `rt::OwnVariable` instead.
-    initial: Rust,
+    pub(super) initial: Rust,
     /// `true` if each instance in a set of processes has its own copy of the variable.
     is_per_instance: bool,
 }
@@ -49,7 +49,7 @@ struct VariableField {
 impl VariableField {
     /// Generates the initializer of this field for the struct literal `Variables { … }`. The surrounding code must
     /// already have stored the initial value in a Rust local with the same name as the field.
-    fn initializer(&self) -> TokenStream {
+    pub(super) fn initializer(&self) -> TokenStream {
         let name = &self.name;
         if self.is_per_instance {
             quote!(#name)
@@ -118,7 +118,7 @@ impl Emitter<'_> {
     }
 
     /// Returns the fields of `Variables` for the model's global variables.
-    fn globals(&self) -> Vec<VariableField> {
+    pub(super) fn globals(&self) -> Vec<VariableField> {
         let scope = Scope { globals: GlobalAccess::Names, ..Scope::of_constants(rust!(constants)) };
         let field = |id: VariableId| {
             let variable = self.model.variable(id);
@@ -159,7 +159,7 @@ impl Emitter<'_> {
         fields
     }
 
-    fn own_variable(
+    pub(super) fn own_variable(
         &self,
         n: usize,
         process: &Process,

@@ -3,7 +3,7 @@
 //! Each such variable is a [`Durable`], which a step loads before it runs and stores if it changed the variable. The
 //! log therefore holds deltas, and nothing of the label or the other locals.
 
-use super::{Mode, ProcessWiring};
+use super::{ProcessWiring, Variable};
 use crate::base::error::StepResult;
 use crate::deploy::error::Result;
 use crate::exec::archetype::{Archetype, Fairness};
@@ -55,15 +55,15 @@ impl<A: Archetype> DurableLocals<A> {
     /// Makes the local variable `name` durable, and recovers its value. `of` finds the variable in the state.
     pub fn local<T: Data>(
         mut self,
-        process: &ProcessWiring<'_, '_>,
-        name: &str,
+        process: &mut ProcessWiring<'_, '_>,
+        name: &'static str,
         of: fn(&mut A::State) -> &mut T,
     ) -> Result<Self> {
-        if let Mode::Start(start) = &process.node.mode {
-            let name = format!("{}({}).{name}", self.archetype.name(), process.id);
+        if let Some((core, stored_name)) = process.storage(format!("{}(_).{name}", self.archetype.name()))? {
             let value = of(self.archetype.state_mut());
-            let stored = Durable::new(&start.core.wal()?, &name, value.clone())?;
+            let stored = Durable::new(&core.wal()?, &stored_name, value.clone())?;
             *value = stored.load();
+            core.provide(process.position, name, Variable::of_durable(&stored));
             self.locals.push(Box::new(Field { stored, of }));
         }
         Ok(self)

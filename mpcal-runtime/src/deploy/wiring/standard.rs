@@ -7,12 +7,13 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::adapters::{adapt, AnyIndex};
-use super::{Erased, Parameter, Start, Usage};
+use super::{Bindings, Erased, Parameter, Start, Usage};
 use crate::deploy::error::{Error, Result};
+use crate::deploy::node::CAPACITY;
 use crate::deploy::plan::{Claim, Plan};
 use crate::deploy::Task;
 use crate::host::Boxed;
-use crate::resource::{input, output, Delivery, Each, Family, InputSender, OutputReceiver, Shared};
+use crate::resource::{input, output, Delivery, Each, Family, InputSender, OutputReceiver};
 use crate::standard::{
     self, CallConfig, ClientHandle, Countdown, GrantorTimer, HolderTimer, LeaseConfig, NoCrash, Service,
 };
@@ -22,9 +23,6 @@ use crate::value::{Data, Value};
 
 /// The default duration of a timer.
 const TIMER: Duration = Duration::from_secs(1);
-
-/// The default number of queued requests or replies.
-const CAPACITY: usize = 1024;
 
 macro_rules! erased_claims {
     ($($name:ident)*) => {$(
@@ -115,15 +113,6 @@ impl<T: Data> ReplyPort for OutputReceiver<T> {
     }
 }
 
-/// Returns the domain of a variable's initial value, which is empty unless the value is a function.
-fn domain(variable: &Shared<impl Data>) -> Vec<Value> {
-    match variable.load().to_value() {
-        Value::Function(function) => function.keys().collect(),
-        Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
-        _ => Vec::new(),
-    }
-}
-
 /// Returns the `keys` that have the type `I`.
 fn indices<I: Data>(keys: &[Value]) -> impl Iterator<Item = I> + '_ {
     keys.iter().filter_map(|key| I::from_value(key).ok())
@@ -164,18 +153,15 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a link whose indices have the type `K` and whose messages have the type `M`.
     ///
     /// A process whose read indices are not fixed receives at its id, and at each tuple that starts with its id.
-    pub fn link<K: Data, M: Data>(
-        mut self,
-        delivery: Delivery,
-        initial: &Shared<impl Data>,
-    ) -> Result<Erased<I, R, W>> {
+    pub fn link<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
         let survey = |usage: &Usage, plan: &mut Plan| {
             let is_own = |key: &Value| match key {
                 Value::Seq(parts) if parts.iter().next() == Some(&usage.id) => true,
                 key => *key == usage.id,
             };
-            let own = || domain(initial).into_iter().filter(is_own).collect();
+            let own = || usage.domain.iter().cloned().filter(is_own).collect();
+            plan.durable.extend((delivery == Delivery::Durable).then(|| usage.target.channel().to_owned()));
             usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
         };
         self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
@@ -193,8 +179,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     }
 
     /// Binds a `Timer` or a `Timeout`.
-    pub fn timer(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
-        self.for_each_index(&["duration", "jitter"], initial, |usage, start| {
+    pub fn timer(self) -> Result<Erased<I, R, W>> {
+        self.for_each_index(&["duration", "jitter"], |usage, start| {
             let settings = usage.target.settings(start.core);
             let duration = settings.duration.unwrap_or(TIMER);
             Countdown::random(duration..duration.saturating_add(settings.jitter.unwrap_or_default()))
@@ -202,23 +188,19 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     }
 
     /// Binds the holder's timer of a lease.
-    pub fn lease(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
-        self.lease_timer(initial, HolderTimer::new)
+    pub fn lease(self) -> Result<Erased<I, R, W>> {
+        self.lease_timer(HolderTimer::new)
     }
 
     /// Binds the grantor's timer of a lease.
-    pub fn lease_grant(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
-        self.lease_timer(initial, GrantorTimer::new)
+    pub fn lease_grant(self) -> Result<Erased<I, R, W>> {
+        self.lease_timer(GrantorTimer::new)
     }
 
-    fn lease_timer<T: MappingMacro<Index = ()>>(
-        mut self,
-        initial: &Shared<impl Data>,
-        make: fn(&LeaseConfig) -> T,
-    ) -> Result<Erased<I, R, W>> {
+    fn lease_timer<T: MappingMacro<Index = ()>>(mut self, make: fn(&LeaseConfig) -> T) -> Result<Erased<I, R, W>> {
         // A lease is safe only if both ends agree on its duration.
         self.usage.target.is_joint = true;
-        self.for_each_index(&["duration", "drift_percent"], initial, |usage, start| {
+        self.for_each_index(&["duration", "drift_percent"], |usage, start| {
             let (settings, default) = (usage.target.settings(start.core), LeaseConfig::default());
             make(&LeaseConfig {
                 duration: settings.duration.unwrap_or(default.duration),
@@ -231,7 +213,6 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     fn for_each_index<T: MappingMacro<Index = ()>>(
         self,
         settings: &[&'static str],
-        initial: &Shared<impl Data>,
         make: impl Fn(&Usage, &Start<'_>) -> T,
     ) -> Result<Erased<I, R, W>> {
         let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, settings);
@@ -239,18 +220,18 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             if TypeId::of::<I>() == TypeId::of::<()>() {
                 return Ok(adapt(make(usage, start)));
             }
-            let keys = usage.keys.clone().unwrap_or_else(|| domain(initial));
-            Ok(adapt(indices::<I>(&keys).map(|index| (index, make(usage, start))).collect::<Family<_, _>>()))
+            let keys = usage.keys.as_ref().unwrap_or(&usage.domain);
+            Ok(adapt(indices::<I>(keys).map(|index| (index, make(usage, start))).collect::<Family<_, _>>()))
         })
     }
 
     /// Binds a failure detector for the processes in the variable's domain.
-    pub fn failure_detector(self, initial: &Shared<impl Data>) -> Result<Erased<I, R, W>> {
+    pub fn failure_detector(self) -> Result<Erased<I, R, W>> {
         let open = |usage: &Usage, start: &Start<'_>| {
             if TypeId::of::<I>() == TypeId::of::<()>() {
                 return Err(Error::new("a failure detector needs the id of a process: pass its variable with `[_]`"));
             }
-            Ok(adapt(start.core.detector(&usage.storage_name(), indices::<I>(&domain(initial)))?))
+            Ok(adapt(start.core.detector(&usage.storage_name(), indices::<I>(&usage.domain))?))
         };
         self.bind(|_, _| {}, open)
     }
@@ -291,7 +272,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
     fn is_alone(&self, partner: &str) -> bool {
         let is_on_console = matches!(&self.node.mode, super::Mode::Start(start) if self.usage.console(start).is_some());
-        is_on_console || self.node.bindings.binders.contains_key(partner)
+        let Bindings { binders, unpaired, .. } = self.node.bindings;
+        let is_unpaired = unpaired.contains(partner) || unpaired.contains(self.usage.target.binding);
+        is_on_console || is_unpaired || binders.contains_key(partner)
     }
 
     /// Binds `Requests` to a queue.
@@ -326,12 +309,13 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     pub fn call(
         self,
         is_durable: bool,
-        in_memory: impl MappingMacro<Index = I, Read = R, Write = W>,
+        in_memory: Option<impl MappingMacro<Index = I, Read = R, Write = W>>,
     ) -> Result<Erased<I, R, W>> {
         let bindings = self.node.bindings;
         let factory = bindings.services.get(self.usage.target.binding);
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.configurable(plan, &["timeout", "concurrency"]);
+            plan.durable.extend((is_durable && factory.is_some()).then(|| usage.own_pattern()));
             if factory.is_none() {
                 usage.require(plan, bindings, "Call", "call");
             }
@@ -354,7 +338,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 Ok::<_, Error>(service)
             })?;
             Ok(Erased::new(match is_durable {
-                true => service.durable_caller(&core.wal()?, &usage.own_name())?,
+                true => {
+                    service.durable_caller(&core.wal()?, &core.stored_name(&usage.own_pattern(), Some(&usage.id))?)?
+                }
                 false => service.caller(),
             }))
         })

@@ -15,6 +15,7 @@ use crate::base::error::StepResult;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
+use crate::deploy::stored::fill;
 use crate::host::Boxed;
 use crate::resource::{Durable, Family, Shared};
 use crate::standard::Own;
@@ -36,6 +37,10 @@ impl<T: Data> Variable<T> {
             load: Arc::new(move || load(loaded.committed())),
             changed: Arc::new(move |seen| watched.clone().next_version(seen)),
         }
+    }
+
+    pub(super) fn of_durable(cell: &Durable<T>) -> Self {
+        Self::new(cell, |value| value)
     }
 
     /// Returns the last committed value, which may not be on disk yet.
@@ -64,8 +69,11 @@ impl<T: Data> Variable<T> {
 trait Store: MappingMacro<Index = (), Read = Self::Stored, Write = Self::Stored> + Clone + Sync {
     type Stored: Data;
 
-    /// Opens the cell `name`. `initial` is in the node's memory, where an in-memory mapping macro may also use it.
-    fn open(core: &NodeCore, name: &str, initial: &Shared<Self::Stored>) -> Result<Self>;
+    const IS_DURABLE: bool;
+
+    /// Opens the cell of the variable `name`, or of its entry at `index`. `initial` is in the node's memory, where an
+    /// in-memory mapping macro may also use it.
+    fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Shared<Self::Stored>) -> Result<Self>;
 
     fn committed(&self) -> Self::Stored;
 
@@ -77,8 +85,10 @@ trait Store: MappingMacro<Index = (), Read = Self::Stored, Write = Self::Stored>
 impl<T: Data> Store for Shared<T> {
     type Stored = T;
 
-    fn open(core: &NodeCore, name: &str, initial: &Self) -> Result<Self> {
-        core.shared(&format!("the variable {name}"), || Ok(initial.clone()))
+    const IS_DURABLE: bool = false;
+
+    fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Self) -> Result<Self> {
+        core.shared(&format!("the variable {}", fill(&pattern(name, index), index)), || Ok(initial.clone()))
     }
 
     fn committed(&self) -> T {
@@ -97,14 +107,17 @@ impl<T: Data> Store for Shared<T> {
 impl<T: Data> Store for Durable<T> {
     type Stored = T;
 
-    fn open(core: &NodeCore, name: &str, initial: &Shared<T>) -> Result<Self> {
-        let wal = core.wal()?;
+    const IS_DURABLE: bool = true;
+
+    fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Shared<T>) -> Result<Self> {
+        let (wal, name) = (core.wal()?, &core.stored_name(&pattern(name, index), index)?);
         // Starting from the initial value would silently drop the stored one.
         let is_other_layout = |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);
         if let Some(stored) = wal.unclaimed().into_iter().find(is_other_layout) {
             return Err(Error::new(format!(
                 "the log stores `{stored}`, but the model now needs `{name}`: a variable is stored by entry only while \
-                 all its indices are fixed, like `self`, so undo the change of its indices or start with an empty log"
+                 all its indices are fixed, like `self`, so undo the change of its indices, or start with an empty \
+                 log; if the stored value is this very entry, keep its name with `stored_as`"
             )));
         }
         Ok(Self::new(&wal, name, initial.load())?)
@@ -125,9 +138,28 @@ impl<T: Data> Store for Durable<T> {
     }
 }
 
+fn pattern(variable: &str, index: Option<&Value>) -> String {
+    format!("{variable}{}", if index.is_some() { "[_]" } else { "" })
+}
+
 fn is_entry_of(entry: &str, variable: &str) -> bool {
     entry.strip_prefix(variable).is_some_and(|rest| rest.starts_with('['))
 }
+
+impl Usage {
+    /// Records that the process uses a plain variable. `is_whole` is `true` if it needs the variable in one cell.
+    fn claim_plain(&self, plan: &mut Plan, is_whole: bool, is_durable: bool) {
+        self.claim(plan);
+        plan.undivided.extend(self.target.variable.filter(|_| is_whole));
+        plan.durable_variables.extend(self.target.variable.filter(|_| is_durable));
+    }
+}
+
+/// A function that finds the entry at the indices `I` in a variable of the type `T`.
+type Get<T, I, E> = for<'a> fn(&'a T, &I) -> Eval<&'a E>;
+
+/// The counterpart of [`Get`] for writing.
+type GetMut<T, I, E> = for<'a> fn(&'a mut T, &I) -> Eval<&'a mut E>;
 
 impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a volatile variable that is passed without an index.
@@ -150,25 +182,48 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self.indexed::<Durable<E>, Durable<T>>(initial, arity)
     }
 
+    /// Binds a volatile variable that is passed with several indices, each of which has a static type.
+    pub fn nested_entries<E: Data, T: Data>(
+        self,
+        initial: &Shared<T>,
+        get: Get<T, I, E>,
+        get_mut: GetMut<T, I, E>,
+    ) -> Result<Erased<I, R, W>> {
+        self.whole_with(initial, |cell: Shared<T>| adapt(NestedEntries { cell, get, get_mut }))
+    }
+
+    /// Binds a durable variable that is passed with several indices, each of which has a static type.
+    pub fn durable_nested_entries<E: Data, T: Data>(
+        self,
+        initial: &Shared<T>,
+        get: Get<T, I, E>,
+        get_mut: GetMut<T, I, E>,
+    ) -> Result<Erased<I, R, W>> {
+        self.whole_with(initial, |cell: Durable<T>| adapt(NestedEntries { cell, get, get_mut }))
+    }
+
     fn whole<C: Store>(self, initial: &Shared<C::Stored>) -> Result<Erased<I, R, W>> {
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            usage.claim(plan);
-            plan.undivided.extend(usage.target.variable);
-        };
+        self.whole_with(initial, |cell: C| adapt(cell))
+    }
+
+    /// Binds a variable in one cell, which the process accesses through the result of `view`.
+    fn whole_with<C: Store>(
+        self,
+        initial: &Shared<C::Stored>,
+        view: impl FnOnce(C) -> Erased<I, R, W>,
+    ) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
-            let cell = C::open(core, &usage.storage_name(), initial)?;
+            let cell = C::open(core, &usage.storage_name(), None, initial)?;
             core.provide(usage.target.process, usage.target.parameter, Variable::new(&cell, |value| value));
-            Ok(adapt(cell))
+            Ok(view(cell))
         })
     }
 
     /// Binds a variable with indices to cells of the type `E` for its entries, or to one cell of the type `C`.
     fn indexed<E: Store, C: Store>(self, initial: &Shared<C::Stored>, arity: usize) -> Result<Erased<I, R, W>> {
         let survey = |usage: &Usage, plan: &mut Plan| {
-            usage.claim(plan);
-            if arity > 1 || usage.keys.is_none() {
-                plan.undivided.extend(usage.target.variable);
-            }
+            usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
         };
         self.bind(survey, |usage, Start { core, .. }| {
             let (name, whole) = (usage.storage_name(), initial.load());
@@ -185,7 +240,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             match entries {
                 Some(entries) if is_divided => {
                     let open = |(index, entry): (I, E::Stored)| {
-                        let cell = E::open(core, &format!("{name}[{}]", index.to_value()), &Shared::new(entry))?;
+                        let cell = E::open(core, &name, Some(&index.to_value()), &Shared::new(entry))?;
                         Ok((index, cell))
                     };
                     let cells: Vec<_> = entries.into_iter().map(open).collect::<Result<_>>()?;
@@ -194,7 +249,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                     Ok(adapt(Own::new(index.clone(), cell.clone())))
                 }
                 entries => {
-                    let cell = C::open(core, &name, initial)?;
+                    let cell = C::open(core, &name, None, initial)?;
                     match entries.as_deref() {
                         Some([(index, first)]) => {
                             let (index, first) = (index.clone(), first.clone());
@@ -230,6 +285,37 @@ impl<C: Store, I: Data, E: Data> MappingMacro for Entries<C, I, E> {
     fn write(&mut self, section: &mut Section, index: &I, value: E) -> StepResult<()> {
         let arity = self.arity;
         self.cell.change(section, |whole| set_entry(whole, index, arity, value))
+    }
+
+    fn class(&self) -> Durability {
+        self.cell.class()
+    }
+
+    fn value(&self) -> Option<Value> {
+        self.cell.value()
+    }
+}
+
+/// A view like [`Entries`] for a variable with several indices, whose generated functions find an entry in place.
+struct NestedEntries<C: Store, I, E> {
+    cell: C,
+    get: Get<C::Stored, I, E>,
+    get_mut: GetMut<C::Stored, I, E>,
+}
+
+impl<C: Store, I: Data, E: Data> MappingMacro for NestedEntries<C, I, E> {
+    type Index = I;
+    type Read = E;
+    type Write = E;
+
+    fn read(&mut self, section: &mut Section, index: &I) -> StepResult<E> {
+        let whole = self.cell.read(section, &())?;
+        Ok((self.get)(&whole, index)?.clone())
+    }
+
+    fn write(&mut self, section: &mut Section, index: &I, value: E) -> StepResult<()> {
+        let get_mut = self.get_mut;
+        self.cell.change(section, |whole| get_mut(whole, index).map(|entry| *entry = value))
     }
 
     fn class(&self) -> Durability {

@@ -32,12 +32,14 @@ pub fn seam<const SEAM: u64, S: Data, H: Data>(capacity: usize) -> (Says<SEAM, S
 
 /// The sending end of a channel between two separately checked models. Created by [`seam`]. `S` is the sending model's
 /// message type.
+#[derive(Clone)]
 pub struct Says<const SEAM: u64, S: Data>(Output<S>);
 
 /// The receiving end of a channel between two separately checked models. Created by [`seam`].
 ///
 /// Each model has its own Rust type for the messages. A read converts a message from the sending model's type `S` to
 /// the receiving model's type `H`.
+#[derive(Clone)]
 pub struct Hears<const SEAM: u64, S: Data, H: Data> {
     input: Input<S>,
     received: PhantomData<fn() -> H>,

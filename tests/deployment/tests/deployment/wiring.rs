@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use anyhow::{ensure, Result};
 use mpcal_check::simulation::{self, Faults};
+use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, NodeSpec, Variable};
-use mpcal_runtime::host;
-use mpcal_runtime::resource::Shared;
-use mpcal_runtime::value::{Atom, Function, Set};
+use mpcal_runtime::resource::{Durable, Shared};
+use mpcal_runtime::value::{Atom, Function, Seq, Set};
+use mpcal_runtime::wal::{Wal, WalConfig};
+use mpcal_runtime::{host, MappingMacro};
 use tokio::time::timeout;
 
 use self::locks::RequestsKind::{Acquire, Release};
@@ -139,6 +141,7 @@ async fn each_kind_of_binding_works_over_tcp() -> Result<()> {
     drop(running.take("sensor-roof")?);
     let watcher: WatcherHandle = running.process(Atom::new("watch"))?;
     timeout(LIMIT, watcher.lost()?.wait_for(|lost| lost.contains(&Atom::new("roof")))).await?;
+    assert_eq!(*watcher.alarms()?.load().at(&Atom::new("roof"))?.at(&2)?, 14);
     Ok(running.shut_down().await.map(drop)?)
 }
 
@@ -181,5 +184,94 @@ async fn processes_that_share_a_variable_cannot_be_separated() -> Result<()> {
     let nodes = nodes.map(|(name, process)| NodeSpec::new(name, address, [mpcal_runtime::value::Str::from(process)]));
     let error = survey().start_all(&Cluster::new(constants, nodes)).await.map(drop).unwrap_err().to_string();
     assert!(error.starts_with("`collector(hub)` and `watcher(watch)` share the variable `levels`"), "{error}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_node_does_not_evaluate_the_initial_values_of_the_environment() -> Result<()> {
+    // With this constant, the budget `faults` has no initial value.
+    let deployment = survey().constants(survey::Constants { max_faults: 0, ..survey::Constants::checked() });
+    let data = tempfile::tempdir()?;
+    deployment.start_all(&deployment.loopback(0)?.data(data.path())).await?.shut_down().await?;
+    assert!(deployment.in_memory().loopback(0).is_err());
+    Ok(())
+}
+
+#[tokio::test]
+async fn durable_state_keeps_its_stored_name() -> Result<()> {
+    let data = tempfile::tempdir()?;
+    let wal = Wal::open(data.path().join("server.wal"), &WalConfig::default())?;
+    let mut waiting = Durable::new(&wal, "waiting", Seq::<i64>::new())?;
+    commit(|section| waiting.write(section, &(), Seq::from([2]))).await.expect("nothing conflicts");
+    wal.close().await?;
+
+    let deployment = locks::deployment().stored_as("Server(_).queue", "waiting");
+    let cluster = deployment.loopback(0)?.data(data.path());
+    let running = deployment.start_all(&cluster).await?;
+    assert_eq!(running.process::<ServerHandle>(0)?.queue()?.load(), Seq::from([2]));
+    running.shut_down().await?;
+
+    let error = locks::deployment().stored_as("phase", "state").loopback(0).unwrap_err().to_string();
+    assert!(error.ends_with("the model's durable state is `phase[_]`, `Server(_).queue`, `net`"), "{error}");
+    let merged = locks::deployment().stored_as("phase[_]", "state");
+    let error = merged.start_all(&cluster.colocate("both", [1, 2])).await.map(drop).unwrap_err().to_string();
+    assert!(
+        error.contains("`phase[1]` of `Locks` and `phase[2]` of `Locks` would both be stored as `state`"),
+        "{error}"
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn unpaired_requests_and_replies_are_separate_queues() -> Result<()> {
+    let (deployment, data) = (locks::deployment().unpair_requests(), tempfile::tempdir()?);
+    let running = deployment.start_all(&deployment.loopback(0)?.data(data.path())).await?;
+    let client: ClientHandle = running.process(1)?;
+    client.requests_sender()?.send(Acquire).await;
+    assert_eq!(timeout(LIMIT, client.replies()?.receive()).await?.to_string(), "granted");
+    assert!(client.requests().is_err());
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_program_replaces_an_argument_and_learns_why_a_run_ended() -> Result<()> {
+    let (deployment, data) = (survey().set_collector_rounds(|_| 0), tempfile::tempdir()?);
+    let cluster = deployment.loopback(0)?.data(data.path());
+    let mut running = deployment.start_all(&cluster).await?;
+    let collector: CollectorHandle = running.process(Atom::new("hub"))?;
+    let ended = async {
+        loop {
+            match collector.final_state::<survey::collector::State>() {
+                Some(state) => return anyhow::Ok(state.rounds),
+                None => tokio::task::yield_now().await,
+            }
+        }
+    };
+    assert_eq!(timeout(LIMIT, running.watch(ended)).await??, 0);
+    assert!(collector.levels()?.load().iter().all(|(_, level)| *level == 0) && !running.is_interrupted());
+    running.run_until(std::future::ready(())).await?;
+    assert!(running.is_interrupted());
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_embedded_model_shares_the_nodes_but_not_the_state() -> Result<()> {
+    let inner = locks::deployment().stored_as("net", "inner net").stored_as("phase[_]", "inner phase[_]");
+    let inner = inner.stored_as("Server(_).queue", "inner queue");
+    let (deployment, data) = (locks::deployment().embed(move |_| inner.clone()), tempfile::tempdir()?);
+    let mut running = deployment.start_all(&deployment.loopback(0)?.data(data.path())).await?;
+    assert_eq!(ask(&running.process(1)?, Acquire).await?, "granted");
+    // The embedded service has a lock of its own.
+    assert_eq!(ask(&running.process::<ClientHandle>(2)?.embedded()?, Acquire).await?, "granted");
+    running.take("client-2")?.shut_down().await?;
+    deployment.restart(&mut running, 2).await?;
+    let outer: ClientHandle = running.process(2)?;
+    assert_eq!(
+        (outer.phase()?.load(), outer.embedded::<ClientHandle>()?.phase()?.load()),
+        (Phase::Idle, Phase::Holding)
+    );
+
+    let error = locks::deployment().embed(|_| survey()).loopback(0).unwrap_err().to_string();
+    assert!(error.starts_with("the model `Survey`: `sensor(north)` has no node"), "{error}");
     Ok(())
 }

@@ -6,8 +6,9 @@ use std::collections::HashSet;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
-use super::{Instance, Slot};
-use crate::back::rust::names::ident;
+use super::{Instance, Slot, ValueParameter};
+use crate::back::rust::name_allocator::NameSet;
+use crate::back::rust::names::{ident, snake};
 use crate::back::rust::Emitter;
 use crate::ir::resolved::Standard;
 use crate::ir::types::Type;
@@ -21,6 +22,12 @@ impl Emitter<'_> {
         let binds = slots.iter().map(|(instance, slot)| self.bind_method(instance, slot));
         let calls = slots.iter().filter(|(_, slot)| slot.standard == Some(Standard::Call));
         let calls = calls.map(|(_, slot)| self.call_method(slot));
+        let mut seen = HashSet::new();
+        let paired =
+            instances.iter().filter_map(Instance::client).filter(|(requests, _)| seen.insert(&requests.binding));
+        let unpairs: Vec<_> = paired.map(|(requests, replies)| self.unpair_method(requests, replies)).collect();
+        let values = instances.iter().flat_map(|instance| instance.values.iter().map(move |value| (instance, value)));
+        let sets = values.map(|(instance, value)| self.set_method(instance, value));
         let serves = instances.iter().map(|instance| serve_method(instance));
         let doc = format!(" The nodes of `{}`, with the bindings and services that the program adds.", self.model.name);
         quote! {
@@ -36,6 +43,8 @@ impl Emitter<'_> {
             impl #name {
                 #(#binds)*
                 #(#calls)*
+                #(#unpairs)*
+                #(#sets)*
                 #(#serves)*
             }
         }
@@ -106,12 +115,41 @@ impl Emitter<'_> {
         }
     }
 
+    fn unpair_method(&self, requests: &Slot<'_>, replies: &Slot<'_>) -> TokenStream {
+        let (method, binding) = (format_ident!("unpair_{}", requests.binding), &requests.binding);
+        let [requests, replies] = [requests, replies].map(|slot| self.model.variable(slot.parameter).name);
+        let doc =
+            format!(" Binds `{requests}` and `{replies}` to separate queues, instead of pairing them in a client.");
+        quote! {
+            #[doc = #doc]
+            #[must_use]
+            pub fn #method(self) -> Self {
+                Self(self.0.unpair(#binding))
+            }
+        }
+    }
+
+    fn set_method(&self, instance: &Instance<'_>, value: &ValueParameter) -> TokenStream {
+        let (name, method) = (&value.method, ident(&value.method));
+        let (id, t) = (self.rust_type(instance.id_type), self.stored_type(value.parameter));
+        let (parameter, process) = (self.model.variable(value.parameter).name, instance.process.name);
+        let doc = format!(" Replaces the argument `{parameter}` of each process `{process}`, given the process's id.");
+        quote! {
+            #[doc = #doc]
+            #[must_use]
+            pub fn #method(self, value: impl Fn(&#id) -> #t + Send + Sync + 'static) -> Self {
+                Self(self.0.argument(#name, value))
+            }
+        }
+    }
+
     /// Generates the handle type of a process declaration.
     pub(super) fn handle_type(&self, instance: &Instance<'_>) -> TokenStream {
         let (name, process) = (&instance.handle, &*instance.process.name);
         let id = self.rust_type(instance.id_type);
         let doc = self.origin(&format!("A handle to a running process `{process}`"), instance.process.span);
-        let methods: Vec<_> = instance.slots.iter().filter_map(|slot| self.accessor(instance, slot)).collect();
+        let mut methods: Vec<_> = instance.slots.iter().filter_map(|slot| self.accessor(instance, slot)).collect();
+        methods.extend(self.further_accessors(instance));
         let methods = (!methods.is_empty()).then(|| quote!(impl #name { #(#methods)* }));
         quote! {
             #[doc = #doc]
@@ -120,6 +158,29 @@ impl Emitter<'_> {
             rt::wiring::handle!(#name, #process, #id);
             #methods
         }
+    }
+
+    /// Generates the methods that return the durable local variables, and the sender of unpaired requests.
+    fn further_accessors(&self, instance: &Instance<'_>) -> Vec<TokenStream> {
+        let taken: Vec<_> = instance.slots.iter().map(|slot| self.resource_name(slot.parameter).to_string()).collect();
+        let mut names = NameSet::of(&[&taken.iter().map(String::as_str).collect::<Vec<_>>()]);
+        let archetype = &self.model.archetypes[instance.process.archetype.index()];
+        let mut methods = Vec::new();
+        for local in archetype.locals.iter().filter(|id| self.model.variable(**id).is_durable && !archetype.is_durable)
+        {
+            let (name, t) = (&*self.model.variable(*local).name, self.stored_type(*local));
+            let method = ident(&names.take(&snake(name), "_local"));
+            let doc = format!(" Returns the durable local variable `{name}`.");
+            methods.push(accessor_method(&doc, &method, &quote!(rt::deploy::Variable<#t>), name));
+        }
+        if let Some((requests, _)) = instance.client() {
+            let (name, t) = (&*self.model.variable(requests.parameter).name, self.rust_type(&requests.types.read));
+            let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
+            let doc =
+                format!(" Returns the sender of `{name}`. Fails unless `unpair_{}` was called.", requests.binding);
+            methods.push(accessor_method(&doc, &method, &quote!(rt::wiring::InputSender<#t>), name));
+        }
+        methods
     }
 
     /// Generates the method that returns the handle of a parameter's default resource, if that has one.
@@ -151,16 +212,23 @@ impl Emitter<'_> {
             (_, Some(Standard::Replies), None) => {
                 (format!(" Returns the receiver of `{name}`."), quote!(rt::wiring::OutputReceiver<#write>))
             }
+            (_, Some(Standard::Replies), Some((requests, _))) => (
+                format!(" Returns the receiver of `{name}` after `unpair_{}`.", requests.binding),
+                quote!(rt::wiring::OutputReceiver<#write>),
+            ),
             _ => return None,
         };
-        let method = self.resource_name(slot.parameter);
         let doc = format!("{doc} Fails if the program has replaced the resource.");
-        Some(quote! {
-            #[doc = #doc]
-            pub fn #method(&self) -> rt::deploy::Result<#handle> {
-                self.0.handle(#name)
-            }
-        })
+        Some(accessor_method(&doc, &self.resource_name(slot.parameter), &handle, name))
+    }
+}
+
+fn accessor_method(doc: &str, method: &Ident, handle: &TokenStream, name: &str) -> TokenStream {
+    quote! {
+        #[doc = #doc]
+        pub fn #method(&self) -> rt::deploy::Result<#handle> {
+            self.0.handle(#name)
+        }
     }
 }
 

@@ -1,0 +1,147 @@
+//! Several models on one node.
+//!
+//! An *embedded* model has no nodes of its own. Each of its processes runs beside the process of the *outer* model that
+//! has the same id. On each node it has a [`NodeCore`], which shares the outer model's port, log and lifetime.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use super::cluster::AnyCluster;
+use super::error::{BoxError, Error, Result};
+use super::node::{BindContext, NodeCore, NodeHandle, NodeResources, Process, ProcessHandle};
+use super::plan::Plan;
+use super::wiring::{Launches, Wiring};
+use super::Deployment;
+use crate::base::identity::Identity;
+use crate::host::{Address, Boxed};
+use crate::resource::{self, Hears, Says};
+use crate::value::Data;
+
+/// A function that opens the resources of a model on a node.
+type Open = dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()> + Send + Sync;
+
+/// A surveyed model that runs on the nodes of another.
+pub(super) struct EmbeddedModel {
+    pub(super) name: &'static str,
+    constants: Arc<dyn Any + Send + Sync>,
+    identity: Identity,
+    pub(super) plan: Arc<Plan>,
+    /// For each process, the position in the outer plan of the process with the same id.
+    pub(super) partners: Vec<usize>,
+    open: Box<Open>,
+}
+
+impl<M: Wiring> Deployment<M> {
+    /// Surveys the model as a part of the model whose plan is `outer`.
+    pub(super) fn survey_embedded(self, outer: &Plan) -> Result<EmbeddedModel> {
+        let constants = self.own_constants()?;
+        let (plan, identity) = self.survey(&constants)?;
+        let partners = partners(&plan, outer)?;
+        let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| self.wire(core, launches, None));
+        Ok(EmbeddedModel { name: M::NAME, constants, identity, plan: Arc::new(plan), partners, open })
+    }
+}
+
+fn partners(inner: &Plan, outer: &Plan) -> Result<Vec<usize>> {
+    let partner = |process: usize| {
+        outer.processes.iter().position(|other| other.id == inner.processes[process].id).ok_or_else(|| {
+            let process = inner.describe(process);
+            Error::new(format!("`{process}` has no node, because no process of the outer model has the same id"))
+        })
+    };
+    (0..inner.processes.len()).map(partner).collect()
+}
+
+impl NodeCore {
+    /// Returns the core of the outermost model on this node.
+    pub(super) fn root(&self) -> &Self {
+        self.outer.as_deref().map_or(self, Self::root)
+    }
+
+    fn embedded(&self) -> Vec<Arc<Self>> {
+        self.resources.lock().embedded.clone()
+    }
+
+    /// Opens the resources of the embedded models.
+    pub(super) fn open_embedded(self: &Arc<Self>, launches: &mut Launches) -> Result<()> {
+        for model in &self.plan.embedded {
+            let channels = self.resources.lock().channels.clone();
+            let core = Arc::new(Self {
+                cluster: AnyCluster { constants: model.constants.clone(), ..self.cluster.clone() },
+                index: self.index,
+                plan: model.plan.clone(),
+                placement: model.partners.iter().map(|partner| self.placement[*partner]).collect(),
+                model: model.name,
+                identity: model.identity,
+                stop: self.stop.clone(),
+                outer: Some(self.clone()),
+                resources: channels.map(NodeResources::new).unwrap_or_default().into(),
+            });
+            self.resources.lock().embedded.push(core.clone());
+            (model.open)(&core, launches).map_err(|error| error.about(format!("the model `{}`", model.name)))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the futures that wait until the messages of all models are delivered and their calls have ended.
+    pub(super) fn drains(&self) -> Vec<Boxed<()>> {
+        let mut drains: Vec<_> = self.resources.lock().drains.iter().map(|drain| drain()).collect();
+        drains.extend(self.embedded().iter().flat_map(|core| core.drains()));
+        drains
+    }
+
+    /// Updates the address books of all models, given the address of each process of this one.
+    pub(super) fn update_addresses(&self, addresses: &[Option<Address>]) {
+        self.resources.lock().address_books.iter_mut().for_each(|update| update(addresses));
+        for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
+            let addresses: Vec<_> = model.partners.iter().map(|partner| addresses[*partner].clone()).collect();
+            core.update_addresses(&addresses);
+        }
+    }
+
+    /// Releases the resources of all models.
+    pub(super) fn release(&self) {
+        // The guard is released first, because dropping a handle of the program may call back into the node.
+        let resources = std::mem::take(&mut *self.resources.lock());
+        resources.embedded.iter().for_each(|core| core.release());
+    }
+}
+
+impl<C: Any + Send + Sync, I: Data> Process<C, I> {
+    /// Returns the handle of the process that has the same id in an embedded model. `H` is its generated handle type.
+    ///
+    /// # Errors
+    /// Fails if no model that was passed to `embed` has such a process, or if the node has ended.
+    pub fn embedded<H: ProcessHandle>(&self) -> Result<H> {
+        let (cores, id) = (self.node().core.embedded(), self.id().to_value());
+        let mut candidates = cores.iter().filter(|core| core.cluster.constants.is::<H::Constants>());
+        candidates.find_map(|core| NodeHandle::<H::Constants>::new(core).find(&id)).ok_or_else(|| {
+            Error::new(format!("no embedded model runs `{}({id})` on the node `{}`", H::NAME, self.node().name()))
+        })
+    }
+}
+
+/// Returns the closures that bind the two ends of a [seam](resource::seam) between a model and one that it embeds.
+///
+/// Each pair of processes with the same id gets a channel that holds `capacity` values. The closures fit the `bind_`
+/// methods of two models only if both were built with the same seam.
+#[allow(clippy::type_complexity, reason = "the type of a closure cannot have an alias")]
+pub fn seam<const SEAM: u64, S: Data, H: Data, SayerConstants, HearerConstants, I: Data>(
+    capacity: usize,
+) -> (
+    impl Fn(&BindContext<SayerConstants, I>) -> Result<Says<SEAM, S>, BoxError> + Send + Sync + 'static,
+    impl Fn(&BindContext<HearerConstants, I>) -> Result<Hears<SEAM, S, H>, BoxError> + Send + Sync + 'static,
+)
+where
+    SayerConstants: Any + Send + Sync,
+    HearerConstants: Any + Send + Sync,
+{
+    let ends = move |core: &NodeCore, id: I| {
+        let name = format!("the seam {SEAM:#x} of {}", id.to_value());
+        core.root().shared(&name, || Ok::<_, BoxError>(resource::seam::<SEAM, S, H>(capacity)))
+    };
+    (
+        move |sayer: &BindContext<SayerConstants, I>| Ok(ends(&sayer.node().core, sayer.id())?.0),
+        move |hearer: &BindContext<HearerConstants, I>| Ok(ends(&hearer.node().core, hearer.id())?.1),
+    )
+}

@@ -1,0 +1,50 @@
+//! The names under which a node's log stores durable state.
+//!
+//! A *pattern* is a default name with `_` in place of its index or process id, such as `accounts[_]` or `Server(_)`.
+//! The program can replace a pattern with another, so that the log of an earlier version still opens.
+
+use std::collections::btree_map::Entry;
+
+use super::error::{list, Error, Result};
+use super::node::NodeCore;
+use super::plan::Plan;
+use crate::value::Value;
+
+/// Returns the name that `pattern` has at `index`.
+pub(super) fn fill(pattern: &str, index: Option<&Value>) -> String {
+    match (index, pattern.find("[_]").or_else(|| pattern.find("(_)"))) {
+        (Some(index), Some(at)) => format!("{}{index}{}", &pattern[..=at], &pattern[at + 2..]),
+        _ => pattern.to_owned(),
+    }
+}
+
+impl Plan {
+    /// Fails if the program replaces a pattern that the model does not have, which would leave stored data unused.
+    pub(super) fn check_stored_names(&self) -> Result<()> {
+        let pattern = |variable: &&str| match self.undivided.contains(variable) {
+            true => (*variable).to_owned(),
+            false => format!("{variable}[_]"),
+        };
+        let known: Vec<_> = self.durable_variables.iter().map(pattern).chain(self.durable.iter().cloned()).collect();
+        self.stored_names.keys().find(|name| !known.contains(name)).map_or(Ok(()), |name| {
+            Err(Error::new(format!("`stored_as` names `{name}`, but the model's durable state is {}", list(&known))))
+        })
+    }
+}
+
+impl NodeCore {
+    /// Returns the name under which the log stores `pattern` at `index`. Fails if other state has that name.
+    pub(super) fn stored_name(&self, pattern: &str, index: Option<&Value>) -> Result<String> {
+        let name = fill(self.plan.stored_names.get(pattern).map_or(pattern, String::as_str), index);
+        let role = if self.outer.is_some() { "the embedded " } else { "" };
+        let owner = format!("`{}` of {role}`{}`", fill(pattern, index), self.model);
+        match self.root().resources.lock().stored.entry(name.clone()) {
+            Entry::Occupied(known) if *known.get() != owner => {
+                let (other, help) = (known.get(), "give each a name of its own with `stored_as`");
+                return Err(Error::new(format!("{other} and {owner} would both be stored as `{name}`: {help}")));
+            }
+            entry => entry.or_insert(owner),
+        };
+        Ok(name)
+    }
+}
