@@ -10,13 +10,13 @@
 (* The first part fixes the version of a download, and the client rejects  *)
 (* parts of other versions.                                                *)
 (***************************************************************************)
-EXTENDS Integers, Sequences, Bags, TLC
+EXTENDS Integers, Sequences, TLC
 
 CONSTANTS
   NumServers, NumClients,
   Tries,     \* the number of failed requests for one part after which a client gives up
-  \* For model checking only: the number of downloads.
-  Wishes
+  \* For model checking only: the number of downloads, and the number of lost messages and wrong suspicions.
+  Wishes, Faults
 
 ASSUME NumServers > 0 /\ NumClients > 0 /\ Tries > 0
 
@@ -36,69 +36,13 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
 
 (*
 --mpcal LoadBalancer {
-  \* An unreliable link: messages may be delayed, reordered or lost. A lost message is one that is never read, and a
-  \* crashed process reads none.
-  mapping macro Letters {
-    read {
-      with (letter \in BagToSet($variable)) {
-        $variable := $variable (-) SetToBag({letter});
-        yield letter;
-      };
-    }
-    write {
-      yield $variable (+) SetToBag({$value});
-    }
-  }
+  import LossyLink, FailureDetector, Requests, Replies, Timer;
 
   \* A server's copy of a file. Each read may find another version, or no file.
   mapping macro Disk {
     read {
       with (file \in $variable) {
         yield file;
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* A user requests a file.
-  mapping macro Wish {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield "file";
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Passes the result of a download to the user.
-  mapping macro Told {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield $variable \cup {$value};
-    }
-  }
-
-  \* The request timeout, which may fire at any time.
-  mapping macro Late {
-    read {
-      yield TRUE;
-    }
-    write {
-      skip;
-    }
-  }
-
-  \* An unreliable failure detector: a crashed server may seem alive for a while, and a live server may seem crashed.
-  mapping macro Detector {
-    read {
-      with (seems_dead \in {FALSE, TRUE}) {
-        yield seems_dead;
       };
     }
     write {
@@ -186,24 +130,26 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
   }
 
   variables
-    questions = [process \in Servers \cup {Balancer} |-> EmptyBag];
-    answers = [client \in Clients |-> EmptyBag];
+    questions = [process \in Servers \cup {Balancer} |-> <<>>];
+    answers = [client \in Clients |-> <<>>];
     files = [file \in {"file"} |-> {Old, New, NoSuchFile}];
     dead = [server \in Servers |-> FALSE];
     wishes = Wishes;
     told = {};
+    late = FALSE;
+    faults = Faults;
 
   fair process (balance = Balancer) == instance Balance(ref questions[_], ref dead[_])
-    mapping questions[_] via Letters
-    mapping dead[_] via Detector;
+    mapping questions[_] via LossyLink(ref faults)
+    mapping dead[_] via FailureDetector(ref faults);
 
   fair process (server \in Servers) == instance Server(
     ref questions[_],
     ref answers[_],
     ref files[_]
   )
-    mapping questions[_] via Letters
-    mapping answers[_] via Letters
+    mapping questions[_] via LossyLink(ref faults)
+    mapping answers[_] via LossyLink(ref faults)
     mapping files[_] via Disk;
 
   fair process (client \in Clients) == instance Client(
@@ -211,36 +157,56 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
     ref answers[_],
     ref wishes,
     ref told,
-    TRUE
+    ref late
   )
-    mapping questions[_] via Letters
-    mapping answers[_] via Letters
-    mapping wishes via Wish
-    mapping told via Told
-    mapping @5 via Late;
+    mapping questions[_] via LossyLink(ref faults)
+    mapping answers[_] via LossyLink(ref faults)
+    mapping wishes via Requests({"file"})
+    mapping told via Replies
+    mapping late via Timer;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm LoadBalancer {
   variables
-    questions = [process2 \in Servers \cup {Balancer} |-> EmptyBag];
-    answers = [client \in Clients |-> EmptyBag];
+    questions = [process2 \in Servers \cup {Balancer} |-> <<>>];
+    answers = [client \in Clients |-> <<>>];
     files = [file2 \in {"file"} |-> {Old, New, NoSuchFile}];
     dead = [server \in Servers |-> FALSE];
     wishes = Wishes;
     told = {};
+    late = FALSE;
+    faults = Faults;
 
   fair process (balance = Balancer)
   {
     balance_:
       while (TRUE) {
-        with (server \in Servers) {
-          with (seems_dead \in {FALSE, TRUE}) {
-            await ~seems_dead;
-          };
-          with (letter \in BagToSet(questions[Balancer]);
-              questions2 = [questions EXCEPT ![Balancer] = questions[Balancer] (-) SetToBag({letter})]) {
-            questions := [questions2 EXCEPT ![server] = questions2[server] (+) SetToBag({letter})];
+        with (server \in Servers; branch \in 1..2; deadRead = dead[server]) {
+          await branch = 2 => faults > 0;
+          with (faults2 = faults - 1;
+              deadRead2 = ~dead[server];
+              deadRead3 \in {IF branch = 1 THEN deadRead ELSE deadRead2};
+              faults3 \in {IF branch = 1 THEN faults ELSE faults2}) {
+            await ~deadRead3;
+            with (sender \in DOMAIN questions[Balancer];
+                queue = questions[Balancer][sender];
+                questions2 = [questions EXCEPT ![Balancer] = [other \in
+                  {known \in DOMAIN questions[Balancer] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+                  THEN Tail(queue) ELSE questions[Balancer][other]]];
+                questionsRead = Head(queue)) {
+              either {
+                questions := [questions2 EXCEPT ![server] = [other \in DOMAIN questions2[server]
+                      \cup {Balancer} |-> IF other # Balancer THEN questions2[server][other]
+                      ELSE IF Balancer \in DOMAIN questions2[server]
+                      THEN Append(questions2[server][other], questionsRead) ELSE <<questionsRead>>]];
+                faults := faults3;
+              } or {
+                await faults3 > 0;
+                faults := faults3 - 1;
+                questions := [questions2 EXCEPT ![server] = questions2[server]];
+              };
+            };
           };
         };
       };
@@ -250,39 +216,67 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
   {
     serve:
       while (TRUE) {
-        with (letter \in BagToSet(questions[self])) {
-          questions[self] := questions[self] (-) SetToBag({letter});
-          with (question = letter; file2 \in files[question.file]; file3 = file2) {
-            answers[question.from] := answers[question.from] (+)
-                  SetToBag({[from |-> self, file |-> question.file, at |-> question.at, version |-> file3.version,
-                  text |-> IF question.at \in DOMAIN file3.parts THEN file3.parts[question.at] ELSE "",
-                  last |-> question.at = Len(file3.parts)]});
+        with (sender \in DOMAIN questions[self]; queue = questions[self][sender]) {
+          questions[self] := [other \in {known \in DOMAIN questions[self] : known # sender \/ Len(queue) > 1} |-> IF
+                other = sender THEN Tail(queue) ELSE questions[self][other]];
+          with (question = Head(queue); file2 \in files[question.file]; file3 = file2) {
+            either {
+              answers[question.from] := [other \in DOMAIN answers[question.from] \cup {self} |-> IF other # self
+                    THEN answers[question.from][other] ELSE IF self \in DOMAIN answers[question.from]
+                    THEN Append(answers[question.from][other],
+                    [from |-> self, file |-> question.file, at |-> question.at, version |-> file3.version,
+                    text |-> IF question.at \in DOMAIN file3.parts THEN file3.parts[question.at] ELSE "",
+                    last |-> question.at = Len(file3.parts)])
+                    ELSE <<[from |-> self, file |-> question.file, at |-> question.at, version |-> file3.version,
+                    text |-> IF question.at \in DOMAIN file3.parts THEN file3.parts[question.at] ELSE "",
+                    last |-> question.at = Len(file3.parts)]>>];
+            } or {
+              await faults > 0;
+              faults := faults - 1;
+              answers[question.from] := answers[question.from];
+            };
           };
         };
       };
   }
 
   fair process (client2 \in Clients)
-  variables late = TRUE; file = NoFile; version = AnyVersion; parts = <<>>; tries = 0; source = Balancer;
+  variables file = NoFile; version = AnyVersion; parts = <<>>; tries = 0; source = Balancer;
   {
     want:
       while (TRUE) {
-        await wishes > 0;
-        wishes := wishes - 1;
-        file := "file";
+        with (Choices = {"file"}) {
+          await wishes > 0;
+          with (request \in Choices) {
+            wishes := wishes - 1;
+            file := request;
+          };
+        };
         version := AnyVersion;
         parts := <<>>;
         tries := Tries;
         source := Balancer;
         ask:
           while (file # NoFile) {
-            questions[source] := questions[source] (+) SetToBag({[from |-> self, file |-> file,
-                  at |-> Len(parts) + 1]});
+            with (value = [from |-> self, file |-> file, at |-> Len(parts) + 1]) {
+              either {
+                questions[source] := [other \in DOMAIN questions[source] \cup {self} |-> IF other # self
+                      THEN questions[source][other] ELSE IF self \in DOMAIN questions[source]
+                      THEN Append(questions[source][other], value) ELSE <<value>>];
+              } or {
+                await faults > 0;
+                faults := faults - 1;
+                questions[source] := questions[source];
+              };
+            };
+            assert TRUE;
+            late := late;
             take:
               either {
-                with (letter \in BagToSet(answers[self])) {
-                  answers[self] := answers[self] (-) SetToBag({letter});
-                  with (answer = letter) {
+                with (sender \in DOMAIN answers[self]; queue = answers[self][sender]) {
+                  answers[self] := [other \in {known \in DOMAIN answers[self] : known # sender \/ Len(queue) > 1} |-> IF
+                        other = sender THEN Tail(queue) ELSE answers[self][other]];
+                  with (answer = Head(queue)) {
                     if (answer.file # file \/ answer.at # Len(parts) + 1) {
                       goto take;
                     } else if (version \notin {AnyVersion, answer.version}) {
@@ -301,7 +295,9 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
                   };
                 };
               } or {
-                await TRUE;
+                with (lateRead \in {FALSE, TRUE}) {
+                  await lateRead;
+                };
                 tries := tries - 1;
                 source := Balancer;
               };

@@ -14,7 +14,7 @@ EXTENDS agreement, Sequences, TLC
 
 CONSTANTS
   NumServers,
-  \* For model checking only: the number of terms, and the switches that enable heartbeats and crashes.
+  \* For model checking only: the number of terms, the switch that enables heartbeats, and the number of crashes.
   Terms, Heartbeats, Crashes
 
 Servers == 1..NumServers
@@ -40,6 +40,8 @@ ByQuorum(lengths) ==
 
 (*
 --mpcal Consensus {
+  import Timer, Timeout, Crash, restart;
+
   \* An unreliable link: messages may be delayed, reordered, duplicated or lost.
   mapping macro Inbox {
     read {
@@ -57,17 +59,6 @@ ByQuorum(lengths) ==
     }
     write {
       yield [to \in Servers |-> IF to \in DOMAIN $value THEN $variable[to] \cup {$value[to]} ELSE $variable[to]];
-    }
-  }
-
-  \* An event that may happen at any time, or never.
-  mapping macro Anytime {
-    read {
-      await $variable;
-      yield TRUE;
-    }
-    write {
-      skip;
     }
   }
 
@@ -112,12 +103,15 @@ ByQuorum(lengths) ==
     ref decided,
     ref election,
     ref heartbeat,
-    ref crash,
-    ref term,
-    ref origin,
-    ref log
+    ref crash
   )
   variables
+    \* @durable
+    term = 0;
+    \* @durable
+    origin = 0;
+    \* @durable
+    log = <<>>;
     \* Candidate state: the servers that have promised to follow this candidate.
     promised = {};
     \* Leader state: the length of the log prefix that each server has acknowledged.
@@ -200,16 +194,18 @@ ByQuorum(lengths) ==
           decided := [place |-> told, command |-> log[told]];
         } or {
           await crash;
-          promised := {} || length := 0 || told := 0;
-          held := [s \in Servers |-> 0];
+          restart();
         };
       };
   }
 
   variables
     network = [server \in Servers |-> {}];
-    timeouts = TRUE;
-    heartbeats = Heartbeats;
+    election = FALSE;
+    heartbeat = FALSE;
+    \* A heartbeat is never early, so there are none unless `Heartbeats` holds.
+    early = 0;
+    crash = FALSE;
     crashes = Crashes;
 
   process (server \in Servers) == instance Server(
@@ -217,20 +213,17 @@ ByQuorum(lengths) ==
     ref network,
     ref agreement,
     ref agreement,
-    ref timeouts,
-    ref heartbeats,
-    ref crashes,
-    0,
-    0,
-    <<>>
+    ref election,
+    ref heartbeat,
+    ref crash
   )
     mapping @1[_] via Inbox
     mapping @2 via Post
     mapping @3 via Asked
     mapping @4 via Decided
-    mapping @5 via Anytime
-    mapping @6 via Anytime
-    mapping @7 via Anytime;
+    mapping election via Timer
+    mapping heartbeat via Timeout(ref early, Heartbeats)
+    mapping crash via Crash(ref crashes);
 
   process (store = 0) == seam agreement says Asked hears Decided;
 }
@@ -238,8 +231,10 @@ ByQuorum(lengths) ==
 --algorithm Consensus {
   variables
     network = [server \in Servers |-> {}];
-    timeouts = TRUE;
-    heartbeats = Heartbeats;
+    election = FALSE;
+    heartbeat = FALSE;
+    early = 0;
+    crash = FALSE;
     crashes = Crashes;
     agreement = [Asked |-> {}, Decided |-> {}];
 
@@ -296,6 +291,8 @@ ByQuorum(lengths) ==
                     log := SubSeq(log, 1, m.start) \o m.commands;
                     origin := term;
                   };
+                  assert TRUE;
+                  election := election;
                   if (origin = term) {
                     length := Max(length, Min(m.decided, Len(log)));
                   };
@@ -305,6 +302,8 @@ ByQuorum(lengths) ==
                         \cup {[s \in {m.from} |-> [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
                         length |-> IF origin = term THEN Len(log) ELSE 0]][to]} ELSE network4[to]];
                 } else if (m.kind = "beat") {
+                  assert TRUE;
+                  election := election;
                   if (origin = term) {
                     length := Max(length, Min(m.decided, Len(log)));
                   };
@@ -350,8 +349,11 @@ ByQuorum(lengths) ==
           };
         } or {
           await ~Leads(self, term, origin);
-          await timeouts;
-          await TRUE;
+          with (electionRead \in {FALSE, TRUE}) {
+            await electionRead;
+          };
+          assert TRUE;
+          election := election;
           term := NextTerm(term, self);
           promised := {self};
           network := [to \in Servers |-> IF to \in DOMAIN [s \in Servers \ {self} |->
@@ -379,8 +381,17 @@ ByQuorum(lengths) ==
           };
         } or {
           await Leads(self, term, origin);
-          await heartbeats;
-          await TRUE;
+          with (IsDue = Heartbeats; branch \in 1..2) {
+            await branch = 2 /\ ~IsDue => early > 0;
+            with (early2 = early - 1;
+                early3 = IF ~IsDue THEN early2 ELSE early;
+                heartbeatRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+              with (early4 \in {IF branch = 1 THEN early ELSE early3}) {
+                early := early4;
+              };
+              await heartbeatRead;
+            };
+          };
           network := [to \in Servers |-> IF to \in DOMAIN [s \in Servers \ {self} |->
                 [kind |-> "beat", from |-> self, term |-> term, decided |-> length]] THEN network[to]
                 \cup {[s \in Servers \ {self} |-> [kind |-> "beat", from |-> self, term |-> term,
@@ -393,10 +404,20 @@ ByQuorum(lengths) ==
             agreement := [agreement EXCEPT !.Decided = @ \cup {value}];
           };
         } or {
-          await crashes;
-          await TRUE;
-          promised := {} || length := 0 || told := 0;
+          with (branch2 \in 1..2) {
+            await branch2 = 2 => crashes > 0;
+            with (crashes2 = crashes - 1; crashRead \in {IF branch2 = 1 THEN FALSE ELSE TRUE}) {
+              with (crashes3 \in {IF branch2 = 1 THEN crashes ELSE crashes2};
+                  crash2 \in {IF branch2 = 1 THEN crash ELSE TRUE}) {
+                crash := crash2 || crashes := crashes3;
+              };
+              await crashRead;
+            };
+          };
+          promised := {};
           held := [s \in Servers |-> 0];
+          length := 0;
+          told := 0;
         };
       };
   }
@@ -425,6 +446,6 @@ Bounded ==
 \* The view. It ignores messages from old terms, which have no effect, and forwarded commands, which could as well be
 \* submitted at the leader.
 Living ==
-  <<agreement, term, origin, log, promised, held, length, told,
+  <<agreement, term, origin, log, promised, held, length, told, crashes,
     [s \in Servers |-> {m \in network[s] : m.term >= term[s] /\ m.kind # "ask"}]>>
 =============================================================================

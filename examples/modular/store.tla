@@ -7,7 +7,7 @@
 (***************************************************************************)
 EXTENDS agreement, Sequences, TLC
 
-CONSTANTS NumReplicas, NumClients, Rounds
+CONSTANTS NumReplicas, NumClients, Rounds, Crashes
 
 Replicas == 1..NumReplicas
 Clients == 1..NumClients
@@ -43,6 +43,8 @@ Newest(clients) ==
 
 (*
 --mpcal Store {
+  import Crash, restart;
+
   \* A client has one outstanding command at a time. It may resubmit that command, possibly to another replica.
   mapping macro Wish {
     read {
@@ -72,16 +74,6 @@ Newest(clients) ==
       if ($variable[$value.client].waits /\ $variable[$value.client].number = $value.number) {
         yield [$variable EXCEPT ![$value.client].waits = FALSE, ![$value.client].version = $value.outcome.version];
       };
-    }
-  }
-
-  \* An event that may happen at any time.
-  mapping macro Anytime {
-    read {
-      yield $variable;
-    }
-    write {
-      assert FALSE;
     }
   }
 
@@ -117,27 +109,28 @@ Newest(clients) ==
           };
         } or {
           await crash;
-          applied := 0 || entries := NoEntries || sessions := NoSessions;
+          restart();
         };
       };
   }
 
   variables
     clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]];
-    crashes = TRUE;
+    crash = FALSE;
+    crashes = Crashes;
 
   process (replica \in Replicas) == instance Replica(
     ref clients,
     ref clients,
     ref agreement,
     ref agreement,
-    ref crashes
+    ref crash
   )
     mapping @1 via Wish
     mapping @2 via Answer
     mapping @3 via Asked
     mapping @4 via Decided
-    mapping @5 via Anytime;
+    mapping crash via Crash(ref crashes);
 
   process (consensus = 0) == seam agreement says Decided hears Asked;
 }
@@ -145,7 +138,8 @@ Newest(clients) ==
 --algorithm Store {
   variables
     clients = [client \in Clients |-> [number |-> 0, waits |-> FALSE, version |-> 0, known |-> 0]];
-    crashes = TRUE;
+    crash = FALSE;
+    crashes = Crashes;
     agreement = [Decided |-> {}, Asked |-> {}];
 
   process (replica \in Replicas)
@@ -200,8 +194,19 @@ Newest(clients) ==
             };
           };
         } or {
-          await crashes;
-          applied := 0 || entries := NoEntries || sessions := NoSessions;
+          with (branch2 \in 1..2) {
+            await branch2 = 2 => crashes > 0;
+            with (crashes2 = crashes - 1; crashRead \in {IF branch2 = 1 THEN FALSE ELSE TRUE}) {
+              with (crashes3 \in {IF branch2 = 1 THEN crashes ELSE crashes2};
+                  crash2 \in {IF branch2 = 1 THEN crash ELSE TRUE}) {
+                crash := crash2 || crashes := crashes3;
+              };
+              await crashRead;
+            };
+          };
+          applied := 0;
+          entries := NoEntries;
+          sessions := NoSessions;
         };
       };
   }

@@ -25,6 +25,8 @@ Read == "read"
 
 (*
 --mpcal GrowSet {
+  import Timer;
+
   \* The sets that peers have sent. They may be delayed, duplicated, reordered or lost.
   mapping macro News {
     read {
@@ -66,7 +68,7 @@ Read == "read"
     }
   }
 
-  \* Returns the result of a read to the outer system.
+  \* Returns the result of a read to the outer system. Only the latest result is kept.
   mapping macro Answers {
     read {
       assert FALSE;
@@ -76,16 +78,7 @@ Read == "read"
     }
   }
 
-  \* A periodic timer, which may fire at any time.
-  mapping macro Sometimes {
-    read {
-      yield TRUE;
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
+  \* @durable
   archetype Replica(ref news[_], ref others, ref requests[_], ref answers[_], ref tick)
   variables elements = {};
   {
@@ -112,19 +105,20 @@ Read == "read"
     news = [replica \in Replicas |-> {}];
     requests = [replica \in Replicas |-> [left |-> Additions, added |-> {}]];
     answers = [replica \in Replicas |-> {}];
+    tick = FALSE;
 
   fair process (replica \in Replicas) == instance Replica(
     ref news[_],
     ref news,
     ref requests[_],
     ref answers[_],
-    TRUE
+    ref tick
   )
     mapping @1[_] via News
     mapping @2 via Broadcast
     mapping requests[_] via Requests
     mapping answers[_] via Answers
-    mapping @5 via Sometimes;
+    mapping tick via Timer;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -133,9 +127,10 @@ Read == "read"
     news = [replica \in Replicas |-> {}];
     requests = [replica \in Replicas |-> [left |-> Additions, added |-> {}]];
     answers = [replica \in Replicas |-> {}];
+    tick = FALSE;
 
   fair process (replica2 \in Replicas)
-  variables tick = TRUE; elements = {};
+  variables elements = {};
   {
     serve:
       while (TRUE) {
@@ -164,7 +159,9 @@ Read == "read"
             elements := elements \cup elements2;
           };
         } or {
-          await TRUE;
+          with (tickRead \in {FALSE, TRUE}) {
+            await tickRead;
+          };
           news := [to \in Replicas |-> IF to \in DOMAIN [other \in Replicas \ {self} |-> elements] THEN news[to]
                 \cup {[other \in Replicas \ {self} |-> elements][to]} ELSE news[to]];
         };

@@ -20,6 +20,8 @@ Desks == 1..NumDesks
 
 (*
 --mpcal Petition {
+  import Requests, Replies;
+
   \* A grow-only set: a write adds elements instead of replacing the set.
   mapping macro GrowOnlySet {
     read {
@@ -30,50 +32,26 @@ Desks == 1..NumDesks
     }
   }
 
-  \* A visitor signs with a name.
-  mapping macro Visitor {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      with (name \in Names) {
-        yield name;
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Reports the number of signatures to the visitor.
-  mapping macro Told {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield $value;
-    }
-  }
-
-  archetype Desk(ref signatures[_], ref visitor, ref told[_])
+  archetype Desk(ref signatures[_], ref visitor, ref told)
   {
     sign:
       while (TRUE) {
         signatures[self] := {visitor};
 
         tell:
-          told[self] := Cardinality(signatures[self]);
+          told := Cardinality(signatures[self]);
       };
   }
 
   variables
     signatures = [desk \in Desks |-> {}];
     visits = Visits;
-    told = [desk \in Desks |-> 0];
+    told = {};
 
-  fair process (desk \in Desks) == instance Desk(ref signatures[_], ref visits, ref told[_])
+  fair process (desk \in Desks) == instance Desk(ref signatures[_], ref visits, ref told)
     mapping signatures[_] via GrowOnlySet
-    mapping visits via Visitor
-    mapping told[_] via Told;
+    mapping visits via Requests(Names)
+    mapping told via Replies;
 
   \* Gossip: a replica may merge the elements of any other replica at any time.
   fair process (hearing \in {-desk : desk \in Desks})
@@ -93,19 +71,21 @@ Desks == 1..NumDesks
   variables
     signatures = [desk \in Desks |-> {}];
     visits = Visits;
-    told = [desk \in Desks |-> 0];
+    told = {};
 
   fair process (desk2 \in Desks)
   {
     sign:
       while (TRUE) {
-        await visits > 0;
-        visits := visits - 1;
-        with (name \in Names) {
-          signatures[self] := signatures[self] \cup {name};
+        with (Choices = Names) {
+          await visits > 0;
+          with (request \in Choices) {
+            visits := visits - 1;
+            signatures[self] := signatures[self] \cup {request};
+          };
         };
         tell:
-          told[self] := Cardinality(signatures[self]);
+          told := told \cup {Cardinality(signatures[self])};
       };
   }
 
@@ -128,7 +108,7 @@ Desks == 1..NumDesks
 \* END TRANSLATION
 
 \* No desk reports more signatures than exist.
-CountedOnce == \A desk \in Desks : told[desk] <= Cardinality(UNION {signatures[other] : other \in Desks})
+CountedOnce == \A count \in told : count <= Cardinality(UNION {signatures[desk] : desk \in Desks})
 
 \* Eventually all desks have the same signatures.
 Converges == <>[](\A one, other \in Desks : signatures[one] = signatures[other])

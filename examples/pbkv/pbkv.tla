@@ -16,7 +16,7 @@ EXTENDS Integers, Sequences, FiniteSets, TLC
 CONSTANTS
   NumClients,
   Together,  \* the maximum number of requests that are applied, replicated and answered as one batch
-  \* For model checking only: the keys, the number of commands, how often each server is suspected, and how often a
+  \* For model checking only: the keys, the number of commands, how often a server is suspected, and how often a
   \* client times out.
   Keys, Commands, Doubts, Delays
 
@@ -71,21 +71,7 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
 
 (*
 --mpcal PrimaryBackup {
-  \* A durable FIFO link: a message exists from the step that sends it to the step that receives it, despite crashes of
-  \* either end.
-  mapping macro DurableLink {
-    read {
-      with (from \in {process \in DOMAIN $variable : $variable[process] # <<>>}) {
-        with (message = Head($variable[from])) {
-          $variable[from] := Tail($variable[from]);
-          yield message;
-        };
-      };
-    }
-    write {
-      yield [$variable EXCEPT ![$value.from] = Append(@, $value)];
-    }
-  }
+  import DurableLink, FailureDetector, Timeout;
 
   \* An unreliable link: requests may be delayed, reordered, lost or duplicated, so any request ever sent may arrive at
   \* any time. A read yields a batch of requests.
@@ -115,22 +101,6 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
     read {
       with (answer \in $variable) {
         yield answer;
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* A failure detector that may suspect a live server. Model checking bounds the number of suspicions.
-  mapping macro Detector {
-    read {
-      either {
-        yield FALSE;
-      } or {
-        await $variable > 0;
-        $variable := $variable - 1;
-        yield TRUE;
       };
     }
     write {
@@ -173,18 +143,7 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
     }
   }
 
-  \* The request timeout, which may fire at any time. Model checking bounds the number of timeouts.
-  mapping macro Late {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield TRUE;
-    }
-    write {
-      skip;
-    }
-  }
-
+  \* @durable
   archetype Server(
     ref network[_],
     ref requests[_],
@@ -275,6 +234,7 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
   }
 
   \* The witness. In each epoch, it allows only the first server that asks to continue alone.
+  \* @durable
   archetype Judge(ref network[_])
   variables judged = 0;
   {
@@ -323,60 +283,91 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
   }
 
   variables
-    network = [to \in {Witness} \cup Servers |-> [from \in {Witness} \cup Servers |-> <<>>]];
+    network = [to \in {Witness} \cup Servers |-> <<>>];
     requests = [server \in Servers |-> {}];
     answers = [client \in Clients |-> {}];
+    \* @durable
     entries = [server \in Servers |-> NoEntries];
+    \* @durable
     answered = [server \in Servers |-> Unanswered];
-    doubts = [server \in Servers |-> Doubts];
+    down = [server \in Servers |-> FALSE];
+    doubts = Doubts;
     users = [
       wishes |-> Commands, puts |-> [key \in Keys |-> 0], told |-> [key \in Keys |-> 0], known |-> [client \in Clients |-> [key \in Keys |-> 0]],
       made |-> {}, isRight |-> TRUE
     ];
+    late = FALSE;
     delays = Delays;
+
+  fair process (witness = Witness) == instance Judge(ref network[_])
+    mapping network[_] via DurableLink;
 
   fair process (server \in Servers) == instance Server(
     ref network[_],
     ref requests[_],
     ref answers,
-    ref doubts[_],
+    ref down[_],
     ref entries[_],
     ref answered[_]
   )
     mapping network[_] via DurableLink
     mapping requests[_] via Requests
     mapping answers via Answers
-    mapping doubts[_] via Detector;
-
-  fair process (witness = Witness) == instance Judge(ref network[_])
-    mapping network[_] via DurableLink;
+    mapping down[_] via FailureDetector(ref doubts);
 
   fair process (client \in Clients) == instance Client(
     ref requests[_],
     ref answers[_],
     ref users,
     ref users,
-    ref delays
+    ref late
   )
     mapping requests[_] via Requests
     mapping answers[_] via Answer
     mapping @3 via Wish
     mapping @4 via Told
-    mapping delays via Late;
+    mapping late via Timeout(ref delays, FALSE);
 }
 
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm PrimaryBackup {
   variables
-    network = [to \in {Witness} \cup Servers |-> [from \in {Witness} \cup Servers |-> <<>>]];
+    network = [to \in {Witness} \cup Servers |-> <<>>];
     requests = [server2 \in Servers |-> {}];
     answers = [client \in Clients |-> {}];
     entries = [server2 \in Servers |-> NoEntries];
     answered = [server2 \in Servers |-> Unanswered];
-    doubts = [server2 \in Servers |-> Doubts];
+    down = [server2 \in Servers |-> FALSE];
+    doubts = Doubts;
     users = [wishes |-> Commands, puts |-> [key \in Keys |-> 0], told |-> [key \in Keys |-> 0],
           known |-> [client \in Clients |-> [key \in Keys |-> 0]], made |-> {}, isRight |-> TRUE];
+    late = FALSE;
     delays = Delays;
+
+  fair process (witness = Witness)
+  variables judged = 0;
+  {
+    judge:
+      while (TRUE) {
+        with (sender \in DOMAIN network[Witness];
+            queue = network[Witness][sender];
+            network2 = [network EXCEPT ![Witness] = [other \in
+              {known \in DOMAIN network[Witness] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+              THEN Tail(queue) ELSE network[Witness][other]]];
+            message = Head(queue)) {
+          if (message.epoch > judged) {
+            judged := message.epoch;
+            network := [network2 EXCEPT ![message.from] = [other \in DOMAIN network2[message.from]
+                  \cup {Witness} |-> IF other # Witness THEN network2[message.from][other]
+                  ELSE IF Witness \in DOMAIN network2[message.from]
+                  THEN Append(network2[message.from][other], [kind |-> Granted, from |-> Witness, epoch |-> judged])
+                  ELSE <<[kind |-> Granted, from |-> Witness, epoch |-> judged]>>]];
+          } else {
+            network := network2;
+          };
+        };
+      };
+  }
 
   fair process (server_ \in Servers)
   variables role = IF self = 1 THEN Primary ELSE Backup; epoch = 1; waits = FALSE; owed = NoAnswers; asked = FALSE;
@@ -399,41 +390,48 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
             } else {
               waits := TRUE;
               owed := told;
-              network[Other(self)] := [network[Other(self)] EXCEPT
-                    ![[kind |-> Copy, from |-> self, epoch |-> epoch,
-                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told].from] =
-                    Append(@, [kind |-> Copy, from |-> self, epoch |-> epoch,
-                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told])];
+              network[Other(self)] := [other \in DOMAIN network[Other(self)] \cup {self} |-> IF other # self
+                    THEN network[Other(self)][other] ELSE IF self \in DOMAIN network[Other(self)]
+                    THEN Append(network[Other(self)][other], [kind |-> Copy, from |-> self, epoch |-> epoch,
+                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told])
+                    ELSE <<[kind |-> Copy, from |-> self, epoch |-> epoch,
+                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told]>>];
             };
           };
         } or {
-          with (from \in {process2 \in DOMAIN network[self] : network[self][process2] # <<>>};
-              message = Head(network[self][from]);
-              network2 = [network EXCEPT ![self][from] = Tail(network[self][from])];
-              message2 = message) {
-            if (message2.kind = Copy) {
-              if (message2.epoch > epoch) {
+          with (sender \in DOMAIN network[self];
+              queue = network[self][sender];
+              network2 = [network EXCEPT ![self] = [other \in
+                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+                THEN Tail(queue) ELSE network[self][other]]];
+              message = Head(queue)) {
+            if (message.kind = Copy) {
+              if (message.epoch > epoch) {
                 role := Backup;
-                epoch := message2.epoch;
+                epoch := message.epoch;
                 waits := FALSE;
                 asked := FALSE;
-                entries[self] := message2.entries;
-                answered[self] := message2.answers;
-                network := [network2 EXCEPT ![message2.from] =
-                      [network2[message2.from] EXCEPT ![[kind |-> Copied, from |-> self, epoch |-> epoch].from] =
-                      Append(@, [kind |-> Copied, from |-> self, epoch |-> epoch])]];
+                entries[self] := message.entries;
+                answered[self] := message.answers;
+                network := [network2 EXCEPT ![message.from] =
+                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
+                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
+                      THEN Append(network2[message.from][other], [kind |-> Copied, from |-> self, epoch |-> epoch])
+                      ELSE <<[kind |-> Copied, from |-> self, epoch |-> epoch]>>]];
               } else if (role = Backup) {
-                entries[self] := message2.entries @@ entries[self];
-                answered[self] := message2.answers @@ answered[self];
-                network := [network2 EXCEPT ![message2.from] =
-                      [network2[message2.from] EXCEPT ![[kind |-> Copied, from |-> self, epoch |-> epoch].from] =
-                      Append(@, [kind |-> Copied, from |-> self, epoch |-> epoch])]];
+                entries[self] := message.entries @@ entries[self];
+                answered[self] := message.answers @@ answered[self];
+                network := [network2 EXCEPT ![message.from] =
+                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
+                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
+                      THEN Append(network2[message.from][other], [kind |-> Copied, from |-> self, epoch |-> epoch])
+                      ELSE <<[kind |-> Copied, from |-> self, epoch |-> epoch]>>]];
               } else {
                 network := network2;
               };
             } else {
-              if (message2.epoch = epoch /\ role # Alone) {
-                if (message2.kind = Granted) {
+              if (message.epoch = epoch /\ role # Alone) {
+                if (message.kind = Granted) {
                   role := Alone;
                 };
                 if (waits) {
@@ -447,29 +445,33 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
           };
         } or {
           await role # Alone /\ ~asked;
-          with (branch \in 1..2) {
-            await branch = 2 => doubts[Other(self)] > 0;
-            with (doubts2 = [doubts EXCEPT ![Other(self)] = doubts[Other(self)] - 1];
-                deadRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+          with (branch \in 1..2; deadRead = down[Other(self)]) {
+            await branch = 2 => doubts > 0;
+            with (doubts2 = doubts - 1;
+                deadRead2 = ~down[Other(self)];
+                deadRead3 \in {IF branch = 1 THEN deadRead ELSE deadRead2}) {
               with (doubts3 \in {IF branch = 1 THEN doubts ELSE doubts2}) {
                 doubts := doubts3;
               };
-              await deadRead;
+              await deadRead3;
             };
           };
           asked := TRUE;
-          network[Witness] := [network[Witness] EXCEPT ![[kind |-> Ask, from |-> self, epoch |-> epoch].from] =
-                Append(@, [kind |-> Ask, from |-> self, epoch |-> epoch])];
+          network[Witness] := [other \in DOMAIN network[Witness] \cup {self} |-> IF other # self
+                THEN network[Witness][other] ELSE IF self \in DOMAIN network[Witness]
+                THEN Append(network[Witness][other], [kind |-> Ask, from |-> self, epoch |-> epoch])
+                ELSE <<[kind |-> Ask, from |-> self, epoch |-> epoch]>>];
         } or {
           await role = Alone;
-          with (branch2 \in 1..2) {
-            await branch2 = 2 => doubts[Other(self)] > 0;
-            with (doubts4 = [doubts EXCEPT ![Other(self)] = doubts[Other(self)] - 1];
-                deadRead2 \in {IF branch2 = 1 THEN FALSE ELSE TRUE}) {
+          with (branch2 \in 1..2; deadRead4 = down[Other(self)]) {
+            await branch2 = 2 => doubts > 0;
+            with (doubts4 = doubts - 1;
+                deadRead5 = ~down[Other(self)];
+                deadRead6 \in {IF branch2 = 1 THEN deadRead4 ELSE deadRead5}) {
               with (doubts5 \in {IF branch2 = 1 THEN doubts ELSE doubts4}) {
                 doubts := doubts5;
               };
-              await ~deadRead2;
+              await ~deadRead6;
             };
           };
           role := Primary;
@@ -478,31 +480,12 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
           waits := TRUE;
           owed := NoAnswers;
           with (entriesRead = entries[self]; answersRead = answered[self]) {
-            network[Other(self)] := [network[Other(self)] EXCEPT
-                  ![[kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entriesRead,
-                  answers |-> answersRead].from] = Append(@, [kind |-> Copy, from |-> self, epoch |-> epoch,
-                  entries |-> entriesRead, answers |-> answersRead])];
-          };
-        };
-      };
-  }
-
-  fair process (witness = Witness)
-  variables judged = 0;
-  {
-    judge:
-      while (TRUE) {
-        with (from \in {process2 \in DOMAIN network[Witness] : network[Witness][process2] # <<>>};
-            message = Head(network[Witness][from]);
-            network2 = [network EXCEPT ![Witness][from] = Tail(network[Witness][from])];
-            message2 = message) {
-          if (message2.epoch > judged) {
-            judged := message2.epoch;
-            network := [network2 EXCEPT ![message2.from] = [network2[message2.from] EXCEPT
-                  ![[kind |-> Granted, from |-> Witness, epoch |-> judged].from] =
-                  Append(@, [kind |-> Granted, from |-> Witness, epoch |-> judged])]];
-          } else {
-            network := network2;
+            network[Other(self)] := [other \in DOMAIN network[Other(self)] \cup {self} |-> IF other # self
+                  THEN network[Other(self)][other] ELSE IF self \in DOMAIN network[Other(self)]
+                  THEN Append(network[Other(self)][other], [kind |-> Copy, from |-> self, epoch |-> epoch,
+                  entries |-> entriesRead, answers |-> answersRead])
+                  ELSE <<[kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entriesRead,
+                  answers |-> answersRead]>>];
           };
         };
       };
@@ -522,6 +505,8 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
         ask:
           requests[server] := requests[server] \cup {[from |-> self, number |-> command.number, kind |-> command.kind,
                 key |-> command.key, value |-> command.value]};
+          assert TRUE;
+          late := late;
         hear:
           either {
             with (answer \in answers[self]; answer2 = answer) {
@@ -541,9 +526,17 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
               };
             };
           } or {
-            await delays > 0;
-            delays := delays - 1;
-            await TRUE;
+            with (IsDue = FALSE; branch \in 1..2) {
+              await branch = 2 /\ ~IsDue => delays > 0;
+              with (delays2 = delays - 1;
+                  delays3 = IF ~IsDue THEN delays2 ELSE delays;
+                  lateRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+                with (delays4 \in {IF branch = 1 THEN delays ELSE delays3}) {
+                  delays := delays4;
+                };
+                await lateRead;
+              };
+            };
             server := Other(server);
             goto ask;
           };

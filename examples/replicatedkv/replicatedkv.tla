@@ -48,45 +48,12 @@ Turn(waiting, clocks) ==
 NoEntries == [key \in {} |-> ""]
 Value(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE ""
 
+\* In model checking, puts and gets alternate. Each command has a unique number.
+CommandOf(number) == [kind |-> IF number % 2 = 0 THEN Put ELSE Get, key |-> "key", value |-> "new", number |-> number]
+
 (*
 --mpcal ReplicatedStore {
-  \* A durable FIFO link: each message arrives exactly once and in its sender's order, despite crashes of either end.
-  mapping macro Link {
-    read {
-      with (from \in {replica \in Replicas : $variable[replica] # <<>>}) {
-        with (message = Head($variable[from])) {
-          $variable[from] := Tail($variable[from]);
-          yield message;
-        };
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Multicast: the value written maps each recipient to its message.
-  mapping macro Links {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield [to \in Replicas |->
-               IF to \in DOMAIN $value THEN [$variable[to] EXCEPT ![self] = Append(@, $value[to])] ELSE $variable[to]];
-    }
-  }
-
-  \* A user submits a command. Each command has a unique number.
-  mapping macro Wish {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield [kind |-> IF $variable % 2 = 1 THEN Put ELSE Get, key |-> "key", value |-> "new", number |-> $variable];
-    }
-    write {
-      assert FALSE;
-    }
-  }
+  import DurableLink, Broadcast, Requests;
 
   \* Records the commands that a replica has applied, in order.
   mapping macro Told {
@@ -98,6 +65,7 @@ Value(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE ""
     }
   }
 
+  \* @durable
   archetype Replica(ref network[_], ref others, ref wish, ref told[_], ref entries[_])
   variables
     \* The latest timestamp received from each replica. This replica's entry is its own Lamport clock.
@@ -136,9 +104,10 @@ Value(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE ""
   }
 
   variables
-    network = [to \in Replicas |-> [from \in Replicas |-> <<>>]];
+    network = [to \in Replicas |-> <<>>];
     wishes = Commands;
     told = [replica \in Replicas |-> <<>>];
+    \* @durable
     entries = [replica \in Replicas |-> NoEntries];
 
   fair process (replica \in Replicas) == instance Replica(
@@ -148,16 +117,16 @@ Value(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE ""
     ref told[_],
     ref entries[_]
   )
-    mapping @1[_] via Link
-    mapping @2 via Links
-    mapping wishes via Wish
+    mapping @1[_] via DurableLink
+    mapping @2 via Broadcast
+    mapping wishes via Requests({CommandOf(wishes)})
     mapping told[_] via Told;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm ReplicatedStore {
   variables
-    network = [to \in Replicas |-> [from \in Replicas |-> <<>>]];
+    network = [to \in Replicas |-> <<>>];
     wishes = Commands;
     told = [replica \in Replicas |-> <<>>];
     entries = [replica \in Replicas |-> NoEntries];
@@ -168,34 +137,46 @@ Value(entries, key) == IF key \in DOMAIN entries THEN entries[key] ELSE ""
     serve:
       while (TRUE) {
         either {
-          await wishes > 0;
-          wishes := wishes - 1;
-          with (command = [kind |-> IF wishes % 2 = 1 THEN Put ELSE Get, key |-> "key", value |-> "new",
-                number |-> wishes];
-              time = clocks[self] + 1) {
-            clocks[self] := time;
-            waiting[self] := Append(waiting[self], [time |-> time, command |-> command]);
-            network := [to \in Replicas |-> IF to \in DOMAIN [other \in Replicas \ {self} |->
-                  [kind |-> Asked, from |-> self, time |-> time, command |-> command]]
-                  THEN [network[to] EXCEPT ![self] = Append(@,
-                  [other \in Replicas \ {self} |-> [kind |-> Asked, from |-> self, time |-> time,
-                  command |-> command]][to])] ELSE network[to]];
+          with (Choices = {CommandOf(wishes)}) {
+            await wishes > 0;
+            with (request \in Choices) {
+              wishes := wishes - 1;
+              with (command = request; time = clocks[self] + 1) {
+                clocks[self] := time;
+                waiting[self] := Append(waiting[self], [time |-> time, command |-> command]);
+                assert DOMAIN [other3 \in Replicas \ {self} |->
+                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]] \subseteq DOMAIN network;
+                network := [receiver \in DOMAIN network |-> IF receiver \notin DOMAIN
+                      [other3 \in Replicas \ {self} |-> [kind |-> Asked, from |-> self, time |-> time,
+                      command |-> command]] THEN network[receiver]
+                      ELSE [other \in DOMAIN network[receiver] \cup {self} |-> IF other # self
+                      THEN network[receiver][other] ELSE IF self \in DOMAIN network[receiver]
+                      THEN Append(network[receiver][other], [other3 \in Replicas \ {self} |->
+                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]][receiver])
+                      ELSE <<[other3 \in Replicas \ {self} |->
+                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]][receiver]>>]];
+              };
+            };
           };
         } or {
-          with (from \in {replica \in Replicas : network[self][replica] # <<>>};
-              message = Head(network[self][from]);
-              network2 = [network EXCEPT ![self][from] = Tail(network[self][from])];
-              message2 = message;
-              clocks2 = [clocks EXCEPT ![message2.from] = message2.time]) {
-            if (message2.kind = Asked) {
-              waiting[message2.from] := Append(waiting[message2.from],
-                    [time |-> message2.time, command |-> message2.command]);
-              clocks := [clocks2 EXCEPT ![self] = Max(clocks2[self], message2.time) + 1];
-              network := [to \in Replicas |-> IF to \in DOMAIN
-                    [other \in Replicas \ {self} |-> [kind |-> Heard, from |-> self, time |-> clocks[self]]]
-                    THEN [network2[to] EXCEPT ![self] = Append(@,
-                    [other \in Replicas \ {self} |-> [kind |-> Heard, from |-> self, time |-> clocks[self]]][to])]
-                    ELSE network2[to]];
+          with (sender \in DOMAIN network[self];
+              queue = network[self][sender];
+              network2 = [network EXCEPT ![self] = [other \in
+                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+                THEN Tail(queue) ELSE network[self][other]]];
+              message = Head(queue);
+              clocks2 = [clocks EXCEPT ![message.from] = message.time]) {
+            if (message.kind = Asked) {
+              waiting[message.from] := Append(waiting[message.from],
+                    [time |-> message.time, command |-> message.command]);
+              clocks := [clocks2 EXCEPT ![self] = Max(clocks2[self], message.time) + 1];
+              with (value = [other \in Replicas \ {self} |-> [kind |-> Heard, from |-> self, time |-> clocks[self]]]) {
+                assert DOMAIN value \subseteq DOMAIN network2;
+                network := [receiver \in DOMAIN network2 |-> IF receiver \notin DOMAIN value THEN network2[receiver]
+                      ELSE [other \in DOMAIN network2[receiver] \cup {self} |-> IF other # self
+                      THEN network2[receiver][other] ELSE IF self \in DOMAIN network2[receiver]
+                      THEN Append(network2[receiver][other], value[receiver]) ELSE <<value[receiver]>>]];
+              };
             } else {
               network := network2 || clocks := clocks2;
             };

@@ -3,6 +3,8 @@
 use clap::error::ErrorKind;
 use clap::{value_parser, CommandFactory, Parser, Subcommand};
 
+use crate::model::PRODUCER;
+
 const EXAMPLES: &str = "\
 Examples:
   dqueue
@@ -49,6 +51,16 @@ pub enum Role {
         #[arg(allow_negative_numbers = true)]
         id: i64,
     },
+}
+
+impl Role {
+    /// Returns the ID of the process.
+    pub fn id(self) -> i64 {
+        match self {
+            Self::Producer => PRODUCER,
+            Self::Consumer { id } => id,
+        }
+    }
 }
 
 impl Arguments {

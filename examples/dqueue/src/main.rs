@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{ensure, Result};
 
 use crate::arguments::{Arguments, Role};
-use crate::model::{supplier, Constants, ConsumerHandle, ProducerHandle, PRODUCER};
+use crate::model::{Constants, ConsumerHandle};
 
 /// The code generated from `dqueue.tla`. The model sends three kinds of record with different fields, so the generated
 /// message type is an enum.
@@ -27,30 +27,20 @@ async fn main() -> Result<()> {
         return bench(base_port).await;
     }
     let deployment = model::deployment().constants(Constants { num_consumers: consumers, num_items: items });
-    let cluster = deployment.loopback(base_port)?;
     let started = Instant::now();
+    let mut nodes = loopback::launch(&deployment, deployment.loopback(base_port)?, role.map(Role::id)).await?;
+    nodes.run().await?;
+    if !matches!(role, Some(Role::Producer)) {
+        report(&nodes.processes(), started.elapsed())?;
+    }
     match role {
+        _ if nodes.is_interrupted() => {}
         None => {
-            let mut nodes = loopback::start_all(&deployment, &cluster).await?;
-            nodes.run().await?;
-            report(&nodes.processes(), started.elapsed())?;
-            if has_finished(&nodes.process(PRODUCER)?) {
-                ensure!(all_done(&nodes.processes())?.into_iter().eq(1..=items), "an item was lost or done twice");
-                println!("each item was done once");
-            }
+            ensure!(all_done(&nodes.processes())?.into_iter().eq(1..=items), "an item was lost or done twice");
+            println!("each item was done once");
         }
-        Some(Role::Producer) => {
-            let mut node = loopback::start(&deployment, &cluster, PRODUCER).await?;
-            node.run().await?;
-            if has_finished(&node.process(PRODUCER)?) {
-                println!("every consumer knows that there is nothing left");
-            }
-        }
-        Some(Role::Consumer { id }) => {
-            let mut node = loopback::start(&deployment, &cluster, id).await?;
-            node.run().await?;
-            report(&node.processes(), started.elapsed())?;
-        }
+        Some(Role::Producer) => println!("every consumer knows that there is nothing left"),
+        Some(Role::Consumer { .. }) => {}
     }
     Ok(())
 }
@@ -58,29 +48,20 @@ async fn main() -> Result<()> {
 /// Measures and prints the throughput with 1, 3 and 20 consumers.
 async fn bench(base_port: u16) -> Result<()> {
     println!("consumers  connections  items a second");
-    for (round, (consumers, shares_node)) in (0..).zip([(1, false), (3, false), (20, true)]) {
+    for (round, (consumers, sharing)) in (0..).zip([(1, 1), (3, 1), (20, 20)]) {
         let deployment = model::deployment().constants(Constants { num_consumers: consumers, num_items: 200_000 });
         // Use different ports in each round, because the previous round's ports may not be free yet.
-        let mut cluster = deployment.loopback(base_port + 10 * round)?;
-        if shares_node {
-            cluster = cluster.colocate("consumers", 1..=consumers);
-        }
-        let started = Instant::now();
-        let mut nodes = loopback::start_all(&deployment, &cluster).await?;
+        let cluster = deployment.loopback(base_port + 10 * round)?.colocate("consumers", 1..=sharing);
+        let (started, connections) = (Instant::now(), cluster.nodes.len() - 1);
+        let mut nodes = loopback::launch(&deployment, cluster, None).await?;
         nodes.run().await?;
-        let (done, connections) = (all_done(&nodes.processes())?.len() as f64, cluster.nodes.len() - 1);
+        let done = all_done(&nodes.processes())?.len() as f64;
         println!("{consumers:>9}  {connections:>11}  {:>14.0}", done / started.elapsed().as_secs_f64());
-        if !has_finished(&nodes.process(PRODUCER)?) {
+        if nodes.is_interrupted() {
             break;
         }
     }
     Ok(())
-}
-
-/// Returns `true` if `producer` ended after it told every consumer that the queue is empty, and not because of Ctrl-C.
-fn has_finished(producer: &ProducerHandle) -> bool {
-    let state = producer.final_state::<supplier::State>();
-    state.is_some_and(|state| state.told.len() as i64 == producer.constants().num_consumers)
 }
 
 /// Returns the items that `consumers` have completed, in ascending order.

@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::Result;
 use clap::{value_parser, Parser};
 
-use crate::model::{echoer, Constants, ServerHandle, SERVER};
+use crate::model::{Constants, SERVER};
 
 #[cfg(test)]
 mod simulated;
@@ -35,21 +35,16 @@ struct Arguments {
 async fn main() -> Result<()> {
     let Arguments { process, base_port } = Arguments::parse();
     let deployment = model::deployment().constants(CONSTANTS);
-    let cluster = deployment.loopback(base_port)?;
-    if let Some(id) = process {
-        loopback::start(&deployment, &cluster, id).await?.run().await?;
-        return Ok(());
-    }
-    let mut nodes = loopback::start_all(&deployment, &cluster).await?;
-    for (id, node) in (SERVER..).zip(nodes.nodes()) {
-        eprintln!("process {id} is ready on {}", node.address());
+    let mut nodes = loopback::launch(&deployment, deployment.loopback(base_port)?, process).await?;
+    if process.is_none() {
+        for (id, node) in (SERVER..).zip(nodes.nodes()) {
+            eprintln!("process {id} is ready on {}", node.address());
+        }
     }
     let started = Instant::now();
     nodes.run().await?;
-    let (calls, seconds) = (CONSTANTS.num_callers * CONSTANTS.rounds, started.elapsed().as_secs_f64());
-    // Ctrl-C may have stopped the server early.
-    let server = nodes.process::<ServerHandle>(SERVER)?.final_state::<echoer::State>();
-    if server.is_some_and(|server| server.served == calls) {
+    if process.is_none() && !nodes.is_interrupted() {
+        let (calls, seconds) = (CONSTANTS.num_callers * CONSTANTS.rounds, started.elapsed().as_secs_f64());
         println!("every caller was answered: {calls} calls, {:.0} a second", calls as f64 / seconds);
     }
     Ok(())

@@ -11,8 +11,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::cluster::{Cluster, Fetcher};
 use crate::files::{split, Files};
+use crate::model::ClientHandle;
+use crate::nodes::fetch;
 
 const FILES: u64 = 4;
 
@@ -59,14 +60,12 @@ impl Workload {
         Ok(())
     }
 
-    /// Runs the downloads on all clients and prints the results. A random delay of up to `pause` precedes each
+    /// Runs the downloads on `clients` and prints the results. A random delay of up to `pause` precedes each
     /// download.
-    pub async fn fetch(self: &Arc<Self>, cluster: &Cluster, pause: Duration) -> Result<()> {
-        let (started, mut nodes, mut tasks) = (Instant::now(), Vec::new(), JoinSet::new());
-        for client in cluster.clients.addresses().keys() {
-            let (node, fetcher) = cluster.client(*client).await?;
-            nodes.push(node);
-            tasks.spawn(self.clone().run_client(fetcher, Rng::with_seed(*client as u64), pause));
+    pub async fn fetch(self: &Arc<Self>, clients: Vec<ClientHandle>, pause: Duration) -> Result<()> {
+        let (started, mut tasks) = (Instant::now(), JoinSet::new());
+        for client in clients {
+            tasks.spawn(self.clone().run_client(client, pause));
         }
         while let Some(done) = tasks.join_next().await {
             done??;
@@ -77,7 +76,8 @@ impl Workload {
         Ok(())
     }
 
-    async fn run_client(self: Arc<Self>, fetcher: Fetcher, mut random: Rng, pause: Duration) -> Result<()> {
+    async fn run_client(self: Arc<Self>, client: ClientHandle, pause: Duration) -> Result<()> {
+        let mut random = Rng::with_seed(client.id() as u64);
         while self.requested.send_if_modified(|requested| {
             let is_open = *requested < self.fetches;
             *requested += u64::from(is_open);
@@ -85,7 +85,7 @@ impl Workload {
         }) {
             sleep(pause.mul_f64(random.f64())).await;
             let file = random.u64(..FILES);
-            let got = fetcher.fetch(&format!("file-{file}")).await;
+            let got = fetch(&client, &format!("file-{file}")).await;
             let mut results = self.results.lock();
             match got {
                 Err(_) => results.errors += 1,

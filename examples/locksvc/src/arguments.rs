@@ -3,6 +3,8 @@
 use clap::error::ErrorKind;
 use clap::{value_parser, CommandFactory, Parser, Subcommand};
 
+use crate::model::SERVER;
+
 const EXAMPLES: &str = "\
 Examples:
   locksvc
@@ -60,6 +62,16 @@ pub enum Role {
         #[arg(allow_negative_numbers = true)]
         id: i64,
     },
+}
+
+impl Role {
+    /// Returns the ID of the process.
+    pub fn id(self) -> i64 {
+        match self {
+            Self::Server => SERVER,
+            Self::Client { id } => id,
+        }
+    }
 }
 
 impl Arguments {

@@ -17,7 +17,7 @@ use mpcal_runtime::resource::Shared;
 use mpcal_runtime::Counters;
 
 use crate::arguments::{Arguments, Role};
-use crate::model::{Constants, Deployment, SERVER};
+use crate::model::{ClientHandle, Constants, Deployment, SERVER};
 use crate::report::Report;
 use crate::work::{Register, Work};
 
@@ -32,23 +32,13 @@ async fn main() -> Result<()> {
     let arguments = Arguments::read();
     let register = Register::new(Duration::from_millis(arguments.work), arguments.quiet || arguments.json);
     let deployment = deployment(&arguments, register.clone());
-    let cluster = deployment.loopback(arguments.base_port)?;
-    let counters = match arguments.role {
-        None => {
-            let mut clients = loopback::start_all(&deployment, &cluster).await?;
-            // The server never terminates, so wait only for the clients.
-            let mut server = clients.take("server")?;
-            tokio::select! {
-                ended = clients.run() => ended?,
-                failed = server.join() => failed?,
-            }
-        }
-        Some(Role::Client { id }) => loopback::start(&deployment, &cluster, id).await?.run().await?,
-        Some(Role::Server) => {
-            loopback::start(&deployment, &cluster, SERVER).await?.run().await?;
-            return Ok(());
-        }
-    };
+    let process = arguments.role.map(Role::id);
+    let mut nodes = loopback::launch(&deployment, deployment.loopback(arguments.base_port)?, process).await?;
+    // The server never terminates, so wait only for the clients.
+    let counters = nodes.run_processes::<ClientHandle>().await?;
+    if process == Some(SERVER) {
+        return Ok(());
+    }
     report(&register, counters, arguments.json)
 }
 

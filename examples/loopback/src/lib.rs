@@ -3,9 +3,9 @@
 
 #[cfg(feature = "signatures")]
 pub mod keys;
+mod launch;
 #[cfg(feature = "signatures")]
 pub mod liar;
-mod nodes;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -16,7 +16,7 @@ use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Message};
 use mpcal_runtime::{Identity, Node};
 use tokio::sync::mpsc::{channel, Receiver};
 
-pub use crate::nodes::{explain, start, start_all};
+pub use crate::launch::launch;
 
 /// An address book that maps each process of a system to a port on 127.0.0.1.
 #[derive(Clone, Debug)]

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use mpcal_runtime::deploy::RunningCluster;
 use tokio::time::{sleep, timeout};
 
-use crate::node::{Cluster, Running};
+use crate::consensus::{Constants, Deployment, ServerHandle};
+use crate::node::{connect, NODES};
 use crate::writers::Writers;
 
 /// The longest wait for an election. It is generous to allow for a busy machine.
@@ -14,36 +16,33 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the workload once with all nodes up. Then runs one round per node; each round kills the current leader, runs
 /// the workload again and restarts the killed node.
-pub async fn run(cluster: &Cluster, mut writers: Writers) -> Result<()> {
-    let mut live_nodes = BTreeMap::new();
-    for id in cluster.ids() {
-        live_nodes.insert(id, cluster.start(id).await?);
+pub async fn run(deployment: &Deployment, mut nodes: RunningCluster<Constants>, mut writers: Writers) -> Result<()> {
+    let mut replicas = BTreeMap::new();
+    for server in nodes.processes::<ServerHandle>() {
+        replicas.insert(server.id(), connect(&server)?);
     }
-    println!("node {} leads", leader(&live_nodes).await?);
-    put_and_get(&mut writers, &live_nodes).await?;
-    for _ in cluster.ids() {
-        let dead = leader(&live_nodes).await?;
-        drop(live_nodes.remove(&dead));
-        println!("node {dead} was killed, node {} leads", leader(&live_nodes).await?);
-        put_and_get(&mut writers, &live_nodes).await?;
-        live_nodes.insert(dead, cluster.start(dead).await?);
+    println!("node {} leads", leader(&nodes.processes()).await?);
+    nodes.watch(writers.put_and_get(&Vec::from_iter(replicas.values().cloned()))).await?;
+    for _ in 1..=NODES {
+        let dead = leader(&nodes.processes()).await?;
+        nodes.kill(dead)?;
+        replicas.remove(&dead);
+        println!("node {dead} was killed, node {} leads", leader(&nodes.processes()).await?);
+        nodes.watch(writers.put_and_get(&Vec::from_iter(replicas.values().cloned()))).await?;
+        deployment.restart(&mut nodes, dead).await?;
+        replicas.insert(dead, connect(&nodes.process(dead)?)?);
     }
     println!("nothing was lost, nothing was done twice");
     Ok(())
 }
 
-async fn put_and_get(writers: &mut Writers, live_nodes: &BTreeMap<i64, Running>) -> Result<()> {
-    let replicas: Vec<_> = live_nodes.values().map(|node| node.clients.clone()).collect();
-    writers.put_and_get(&replicas).await
-}
-
-/// Waits until a node leads and returns its ID.
+/// Waits until one of `servers` leads and returns its ID.
 ///
-/// A restarted node may believe that it still leads an old term, so the node with the highest term is chosen.
-async fn leader(live_nodes: &BTreeMap<i64, Running>) -> Result<i64> {
+/// A restarted server may believe that it still leads an old term, so the server with the highest term is chosen.
+async fn leader(servers: &[ServerHandle]) -> Result<i64> {
     let found = async {
         loop {
-            let terms = live_nodes.iter().map(|(id, node)| Ok((node.leader_term()?, *id)));
+            let terms = servers.iter().map(|server| Ok((leader_term(server)?, server.id())));
             let terms: Vec<_> = terms.collect::<Result<_>>()?;
             if let Some((Some(_), id)) = terms.into_iter().max() {
                 return Ok(id);
@@ -52,4 +51,10 @@ async fn leader(live_nodes: &BTreeMap<i64, Running>) -> Result<i64> {
         }
     };
     timeout(TIMEOUT, found).await.context("timed out waiting for a leader to be elected")?
+}
+
+/// Returns the term of `server` if the server believes that it is the leader, and `None` otherwise.
+fn leader_term(server: &ServerHandle) -> Result<Option<i64>> {
+    let (term, origin) = (server.term()?.load(), server.origin()?.load());
+    Ok(server.constants().leads(server.id(), term, origin)?.then_some(term))
 }

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::{value_parser, Parser, Subcommand};
 
-use crate::node::Cluster;
+use crate::node::{connect, describe, Clients};
 use crate::writers::Writers;
 
 /// The code generated from `consensus.tla`, the consensus protocol.
@@ -68,14 +68,21 @@ enum Role {
 async fn main() -> Result<()> {
     let Arguments { role, clients, rounds, base_port } = Arguments::parse();
     let writers = Writers::new(clients, rounds)?;
-    match role {
-        Some(Role::Node { id, data }) => {
-            std::fs::create_dir_all(&data)?;
-            Cluster::new(data, base_port).run(id, writers).await
-        }
-        None => {
-            let data = tempfile::tempdir()?;
-            demo::run(&Cluster::new(data.path().to_owned(), base_port), writers).await
-        }
+    let (deployment, cluster) = describe(base_port)?;
+    let temporary = tempfile::tempdir()?;
+    let (id, data) = role.map_or((None, temporary.path().to_owned()), |Role::Node { id, data }| (Some(id), data));
+    let mut nodes = loopback::launch(&deployment, cluster.data(data), id).await?;
+    match id {
+        None => demo::run(&deployment, nodes, writers).await,
+        Some(id) => nodes.run_during(serve(connect(&nodes.process(id)?)?, writers)).await.map(drop),
     }
+}
+
+/// Runs the workload once at one replica, and never returns, so that the node keeps serving its peers.
+async fn serve(replica: Clients, mut writers: Writers) -> Result<()> {
+    let replicas = [replica];
+    if let Err(error) = writers.put_and_get(&replicas).await {
+        eprintln!("error: {error:#}");
+    }
+    std::future::pending().await
 }

@@ -17,7 +17,8 @@ use clap::{value_parser, Parser};
 use loopback::read_commands;
 use mpcal_runtime::value::Str;
 
-use crate::desk::{Cluster, DeskHandle};
+use crate::desk::{describe, sign, DESKS};
+use crate::petition::DeskHandle;
 use crate::visitors::Visitors;
 
 /// The code generated from `growset.tla`, the inner model.
@@ -29,8 +30,6 @@ mod growset {
 mod petition {
     mpcal_runtime::include_model!("nested");
 }
-
-const DESKS: i64 = 3;
 
 /// Run a petition that can be signed at three desks, over TCP on loopback
 #[derive(Parser)]
@@ -57,21 +56,15 @@ async fn main() -> Result<()> {
     let Arguments { desk, visits, data, base_port } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
-    std::fs::create_dir_all(&data)?;
-    let cluster = Cluster::new(DESKS, base_port)?;
+    let (deployment, cluster) = describe(base_port)?;
+    let mut nodes = loopback::launch(&deployment, cluster.data(data), desk).await?;
     if let Some(id) = desk {
-        let (mut node, handle) = cluster.start(&data, id).await?;
-        cluster.loopback.announce_when_ready(&mut node, id);
-        return tokio::select! {
-            ended = node.run() => ended.map(drop).map_err(Into::into),
-            () = serve_stdin(&handle) => Ok(()),
-        };
+        return nodes.run_during(serve_stdin(nodes.process(id)?)).await.map(drop);
     }
-    let [(_one, first), (_two, second), (_three, third)] =
-        [cluster.start(&data, 1).await?, cluster.start(&data, 2).await?, cluster.start(&data, 3).await?];
     let (started, visitors) = (Instant::now(), Visitors::new(visits as usize, 3));
-    let visit = |id, handle| visitors.visit(id, handle, Duration::ZERO);
-    tokio::try_join!(visit(1, &first), visit(2, &second), visit(3, &third))?;
+    let visit = |id| nodes.process(id).map(|desk| visitors.visit(desk, Duration::ZERO));
+    let (first, second, third) = (visit(1)?, visit(2)?, visit(3)?);
+    nodes.watch(async { tokio::try_join!(first, second, third) }).await?;
     let (seconds, count) =
         (started.elapsed().as_secs_f64(), visitors.agreed_count().context("the desks report different counts")?);
     println!("{visits} visits in {seconds:.2} s, {:.0} a second", f64::from(visits) / seconds);
@@ -80,11 +73,11 @@ async fn main() -> Result<()> {
 }
 
 /// Signs the petition with each name read from standard input.
-async fn serve_stdin(handle: &DeskHandle) {
+async fn serve_stdin(desk: DeskHandle) -> Result<()> {
     let mut commands =
         read_commands("a name without spaces", |words| <[&str; 1]>::try_from(words).ok().map(|[name]| Str::from(name)));
     while let Some(name) = commands.recv().await {
-        println!("{} have signed", handle.sign(name).await);
+        println!("{} have signed", sign(&desk, name).await?);
     }
     std::future::pending().await
 }

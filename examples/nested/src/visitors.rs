@@ -9,7 +9,8 @@ use mpcal_runtime::value::Str;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::desk::DeskHandle;
+use crate::desk::sign;
+use crate::petition::DeskHandle;
 
 /// The visitors of all desks, and a record of their visits.
 pub struct Visitors {
@@ -46,8 +47,9 @@ impl Visitors {
         (is_known && history.visits >= self.visits && history.signed == history.came).then_some(count)
     }
 
-    /// Sends visitors to desk `id` until all desks agree. A random delay of up to `pause` follows each visit.
-    pub async fn visit(&self, id: i64, handle: &DeskHandle, pause: Duration) -> Result<()> {
+    /// Sends visitors to `desk` until all desks agree. A random delay of up to `pause` follows each visit.
+    pub async fn visit(&self, desk: DeskHandle, pause: Duration) -> Result<()> {
+        let id = desk.id();
         let mut random = Rng::with_seed(id as u64);
         while self.agreed_count().is_none() {
             let name = {
@@ -58,7 +60,7 @@ impl Visitors {
                 history.came.insert(name);
                 name
             };
-            let reported = handle.sign(Str::from(format!("visitor {name}"))).await;
+            let reported = sign(&desk, Str::from(format!("visitor {name}"))).await?;
             {
                 let mut history = self.history.lock();
                 history.signed.insert(name);

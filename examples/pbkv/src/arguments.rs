@@ -43,7 +43,7 @@ pub struct Arguments {
     #[arg(long, global = true, value_name = "DIRECTORY")]
     pub data: Option<PathBuf>,
 
-    /// The first of 8 consecutive ports on 127.0.0.1
+    /// The first of 4 consecutive ports on 127.0.0.1
     #[arg(long, global = true, value_name = "PORT", default_value_t = 8000)]
     #[arg(value_parser = value_parser!(u16).range(1..=65_000))]
     pub base_port: u16,

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::env;
+use std::future::Future;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -10,23 +12,22 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::arguments::Arguments;
-use crate::client::starting_number;
-use crate::server::Cluster;
 use crate::work::Workload;
 
 /// The longest time that a killed server stays down while the clients make no progress. The limit is needed because
 /// that server may be the only one with all the data, in which case the clients cannot continue until it restarts.
 const MAX_DOWNTIME: Duration = Duration::from_secs(3);
 
-/// Runs the servers as child processes, and the clients in this process.
-pub async fn run(arguments: &Arguments, data: &Path, cluster: &Cluster) -> Result<()> {
-    let mut servers = BTreeMap::new();
-    for id in 0..=2 {
-        drop(cluster.servers.listen(id).await?);
+/// Runs the servers as child processes, and kills them in turn while `commands` submits the commands of `work`.
+pub async fn run(arguments: &Arguments, work: &Workload, commands: impl Future<Output = Result<()>>) -> Result<()> {
+    let temporary = tempfile::tempdir()?;
+    let (data, mut servers) = (arguments.data.as_deref().unwrap_or(temporary.path()), BTreeMap::new());
+    for (id, port) in (0..=2).zip(arguments.base_port..) {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        TcpListener::bind(address).with_context(|| format!("cannot listen on {address}, see --base-port"))?;
         servers.insert(id, start(arguments, data, id)?);
     }
-    let work = Workload::new(arguments.commands, Duration::ZERO, starting_number()?);
-    tokio::try_join!(work.run(cluster), kill(arguments, data, &mut servers, &work))?;
+    tokio::try_join!(commands, kill(arguments, data, &mut servers, work))?;
     Ok(())
 }
 

@@ -7,18 +7,18 @@
 mod arguments;
 mod client;
 mod demo;
-mod server;
+mod nodes;
 #[cfg(test)]
 mod simulated;
 mod work;
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use crate::arguments::{Arguments, Role};
 use crate::client::starting_number;
-use crate::server::Cluster;
+use crate::nodes::FIRST_CLIENT;
 use crate::work::Workload;
 
 /// The code generated from `pbkv.tla`.
@@ -29,13 +29,16 @@ mod model {
 #[tokio::main]
 async fn main() -> Result<()> {
     let arguments = Arguments::read();
-    let cluster = Cluster::new(arguments.clients, arguments.base_port)?;
-    match (&arguments.role, &arguments.data) {
-        (Some(Role::Clients), _) => {
-            Workload::new(arguments.commands, Duration::ZERO, starting_number()?).run(&cluster).await
-        }
-        (Some(Role::Server { id }), data) => cluster.run(data.as_ref().context("--data is missing")?, *id).await,
-        (None, Some(data)) => demo::run(&arguments, data, &cluster).await,
-        (None, None) => demo::run(&arguments, tempfile::tempdir()?.path(), &cluster).await,
+    let (deployment, cluster) = nodes::describe(arguments.clients, arguments.base_port)?;
+    if let (Some(Role::Server { id }), Some(data)) = (&arguments.role, &arguments.data) {
+        loopback::launch(&deployment, cluster.data(data), Some(*id)).await?.run().await?;
+        return Ok(());
+    }
+    let mut clients = loopback::launch(&deployment, cluster, Some(FIRST_CLIENT)).await?;
+    let work = Workload::new(arguments.commands, Duration::ZERO, starting_number()?);
+    let commands = work.run(clients.processes());
+    match arguments.role {
+        None => clients.watch(demo::run(&arguments, &work, commands)).await,
+        Some(_) => clients.watch(commands).await,
     }
 }

@@ -12,9 +12,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::client::{self, Client};
-use crate::model::{RequestKind, ToldRecord};
-use crate::server::Cluster;
+use crate::client::Client;
+use crate::model::{ClientHandle, RequestKind, ToldRecord};
 
 /// The time limit for one command. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -95,13 +94,12 @@ impl Workload {
         Ok(())
     }
 
-    /// Starts the clients, runs all commands, checks the results and prints the throughput.
-    pub async fn run(&self, cluster: &Cluster) -> Result<()> {
-        let (_node, clients) = client::start(cluster, self.number).await?;
+    /// Runs all commands through `clients`, checks the results and prints the throughput.
+    pub async fn run(&self, clients: Vec<ClientHandle>) -> Result<()> {
         let started = Instant::now();
         let mut tasks = JoinSet::new();
         for (number, client) in (0..).zip(clients) {
-            tasks.spawn(self.clone().run_client(client, fastrand::Rng::with_seed(number)));
+            tasks.spawn(self.clone().run_client(Client::new(&client, self.number)?, fastrand::Rng::with_seed(number)));
         }
         while let Some(done) = tasks.join_next().await {
             done??;

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use clap::error::ErrorKind;
 use clap::{value_parser, CommandFactory, Parser, Subcommand};
 
+use crate::model::FRONT;
+
 const EXAMPLES: &str = "\
 Examples:
   proxy
@@ -56,6 +58,16 @@ pub enum Role {
         #[arg(allow_negative_numbers = true)]
         id: i64,
     },
+}
+
+impl Role {
+    /// Returns the ID of the process.
+    pub fn id(self) -> i64 {
+        match self {
+            Self::Relay => FRONT,
+            Self::Backend { id } | Self::Client { id } => id,
+        }
+    }
 }
 
 impl Arguments {

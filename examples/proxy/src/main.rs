@@ -9,16 +9,12 @@ mod arguments;
 mod simulated;
 mod summary;
 
-use std::collections::BTreeMap;
-use std::future::Future;
-
 use anyhow::Result;
-use mpcal_runtime::deploy::{self, Cluster, RunningCluster};
+use mpcal_runtime::deploy::RunningCluster;
 use mpcal_runtime::resource::{output, OutputReceiver};
-use mpcal_runtime::Counters;
 
 use crate::arguments::{Arguments, Role};
-use crate::model::{Constants, Deployment, Told, FRONT};
+use crate::model::{Constants, Deployment, Told};
 use crate::summary::Summary;
 
 /// The code generated from `proxy.tla`.
@@ -30,18 +26,17 @@ mod model {
 async fn main() -> Result<()> {
     let Arguments { role, backends, clients, rounds, base_port } = Arguments::read();
     let (deployment, answers) = deployment(Constants { num_backends: backends, num_clients: clients, rounds });
-    let cluster = deployment.loopback(base_port)?;
-    let id = match role {
-        None => return run_all(loopback::start_all(&deployment, &cluster).await?, &cluster, &answers).await,
-        Some(Role::Relay) => FRONT,
-        Some(Role::Backend { id } | Role::Client { id }) => id,
-    };
-    let mut node = loopback::start(&deployment, &cluster, id).await?;
-    let mut summary = Summary::new();
-    receive_during(node.run(), &answers, |response| summary.add(&response)).await?;
-    if let Some(Role::Client { .. }) = role {
-        println!("{summary}");
+    let mut nodes = loopback::launch(&deployment, deployment.loopback(base_port)?, role.map(Role::id)).await?;
+    match role {
+        None => run_all(&mut nodes, &answers, clients * rounds).await?,
+        Some(Role::Client { .. }) => {
+            let mut summary = Summary::new();
+            nodes.run_during(receive(&answers, &mut summary, rounds)).await?;
+            println!("{summary}");
+        }
+        Some(Role::Relay | Role::Backend { .. }) => drop(nodes.run().await?),
     }
+    nodes.shut_down().await?;
     Ok(())
 }
 
@@ -52,30 +47,14 @@ fn deployment(constants: Constants) -> (Deployment, OutputReceiver<Told>) {
 }
 
 /// Runs the whole service, and kills the busiest back-end once half of the requests have been answered.
-async fn run_all(
-    mut nodes: RunningCluster<Constants>,
-    cluster: &Cluster<Constants>,
-    answers: &OutputReceiver<Told>,
-) -> Result<()> {
-    // The relay and the back-ends never terminate, so only the clients stay in `nodes`.
-    let (mut relay, mut backends) = (nodes.take(cluster.node_of(FRONT)?)?, BTreeMap::new());
-    for id in cluster.constants.backends()?.iter() {
-        backends.insert(*id, nodes.take(cluster.node_of(*id)?)?);
-    }
-    let requests = cluster.constants.num_clients * cluster.constants.rounds;
+async fn run_all(nodes: &mut RunningCluster<Constants>, answers: &OutputReceiver<Told>, requests: i64) -> Result<()> {
     let mut summary = Summary::new();
-    let running = receive_during(nodes.run(), answers, |response| {
-        summary.add(&response);
-        if let (true, Some(id)) = (summary.requests() == requests / 2, summary.busiest()) {
-            println!("killing back-end {id}, which has answered the most requests");
-            // Dropping a node closes its sockets, as a crash would.
-            backends.remove(&id);
-        }
-    });
-    tokio::select! {
-        ended = running => ended?,
-        failed = relay.join() => drop(failed?),
+    let first_half = nodes.run_during(receive(answers, &mut summary, requests / 2)).await?;
+    if let Some(id) = first_half.and(summary.busiest()) {
+        println!("killing back-end {id}, which has answered the most requests");
+        nodes.kill(id)?;
     }
+    nodes.run_during(receive(answers, &mut summary, requests)).await?;
     println!("{summary}");
     if summary.requests() == requests {
         println!("every request was answered");
@@ -83,23 +62,10 @@ async fn run_all(
     Ok(())
 }
 
-/// Waits until `running` completes, and calls `on_response` for each response that a client receives.
-async fn receive_during(
-    running: impl Future<Output = deploy::Result<Counters>>,
-    answers: &OutputReceiver<Told>,
-    mut on_response: impl FnMut(Told),
-) -> Result<()> {
-    let forever = async {
-        loop {
-            on_response(answers.receive().await);
-        }
-    };
-    tokio::select! {
-        ended = running => drop(ended?),
-        () = forever => {}
-    }
-    while let Some(response) = answers.try_receive() {
-        on_response(response);
+/// Adds the clients' responses to `summary` until it has `count` of them.
+async fn receive(answers: &OutputReceiver<Told>, summary: &mut Summary, count: i64) -> Result<()> {
+    while summary.requests() < count {
+        summary.add(&answers.receive().await);
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ use loopback::read_commands;
 use tokio::task::JoinSet;
 
 use crate::model::CommandKind;
-use crate::replica::{Cluster, Store};
+use crate::replica::Store;
 use crate::users::History;
 
 /// The code generated from `replicatedkv.tla`.
@@ -59,27 +59,18 @@ async fn main() -> Result<()> {
     let Arguments { replica, replicas, users, commands, data, base_port } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
-    std::fs::create_dir_all(&data)?;
-    let cluster = Cluster::new(replicas, base_port)?;
-    if let Some(id) = replica {
-        let (mut node, store) = cluster.start(&data, id).await?;
-        cluster.loopback.announce_when_ready(&mut node, id);
-        return tokio::select! {
-            ended = node.run() => ended.map(drop).map_err(Into::into),
-            () = serve_stdin(&store) => Ok(()),
-        };
-    }
-    let mut nodes = Vec::new();
-    for id in 1..=replicas {
-        nodes.push(cluster.start(&data, id).await?);
+    let deployment = replica::deployment(replicas);
+    let cluster = deployment.loopback(base_port)?.name_nodes("replica").data(data);
+    let mut nodes = loopback::launch(&deployment, cluster, replica).await?;
+    let stores = nodes.processes().iter().map(Store::new).collect::<Result<Vec<_>>>()?;
+    if replica.is_some() {
+        return nodes.run_during(serve_stdin(&stores[0])).await.map(drop);
     }
     let (started, history, mut tasks) = (Instant::now(), Arc::new(History::new(commands, 50)), JoinSet::new());
-    for (_, store) in &nodes {
+    for store in &stores {
         (0..users).for_each(|_| drop(tasks.spawn(history.clone().run_user(store.clone(), Duration::ZERO))));
     }
-    while let Some(done) = tasks.join_next().await {
-        done??;
-    }
+    nodes.watch(async { tasks.join_all().await.into_iter().collect::<Result<()>>() }).await?;
     let seconds = started.elapsed().as_secs_f64();
     println!("{commands} commands at {replicas} replicas in {seconds:.2} s, {:.0} a second", commands as f64 / seconds);
     history.check()?;
@@ -88,7 +79,7 @@ async fn main() -> Result<()> {
 }
 
 /// Submits the commands from standard input and prints their results.
-async fn serve_stdin(store: &Store) {
+async fn serve_stdin(store: &Store) -> Result<()> {
     let mut commands = read_commands("`put KEY VALUE` or `get KEY`", |words| match *words {
         ["put", key, value] => Some((CommandKind::Put, key.into(), value.into())),
         ["get", key] => Some((CommandKind::Get, key.into(), "".into())),

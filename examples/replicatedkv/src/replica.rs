@@ -1,37 +1,28 @@
-//! A replica: binds the model's `Replica` archetype to its resources.
+//! The replicas: the binding that the model leaves open, and a user's handle to the store.
 
-use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use loopback::Loopback;
+use mpcal_runtime::deploy::BindContext;
 use mpcal_runtime::host::unique;
-use mpcal_runtime::resource::{input, output, Client, Durable, Each, Family, Input, MailboxConfig, Mailboxes, Output};
+use mpcal_runtime::resource::{Client, Output};
 use mpcal_runtime::value::Str;
-use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::Node;
 
-use crate::model::{
-    Command, CommandKind, Constants, Link, Links, Message, Replica, ReplicaParameters, Told, ToldRecord, Wish,
-};
+use crate::model::{self, Command, CommandKind, Constants, Deployment, ReplicaHandle, Told, ToldRecord};
 
-/// Durable mailboxes record each send and each receive in the write-ahead log, so messages survive a crash of either
-/// end.
-impl Link for Mailboxes<i64, Message> {}
-impl Links for Each<Mailboxes<i64, Message>> {}
-
-/// Users submit commands through an input channel and receive results through an output channel.
-impl Wish for Input<Command> {}
-impl Told for Family<i64, Output<ToldRecord>> {}
+/// Users receive results through an output channel.
+impl Told for Output<ToldRecord> {}
 
 /// The time that a user waits for an answer. It is long because a command can complete only when all replicas are up.
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The constants and addresses that all replicas share.
-pub struct Cluster {
-    pub loopback: Loopback,
-    constants: Arc<Constants>,
+/// Returns the nodes of a store with `replicas` replicas.
+pub fn deployment(replicas: i64) -> Deployment {
+    model::deployment()
+        .constants(Constants::for_production(replicas))
+        .stored_as("Replica(_)", "replica")
+        .stored_as("entries[_]", "entries")
+        .bind_told(BindContext::output)
 }
 
 /// A user's handle to the store at one replica.
@@ -41,36 +32,13 @@ pub struct Store {
     client: Client<(i64, i64), Command, ToldRecord>,
 }
 
-impl Cluster {
-    /// Configures `replicas` replicas on 127.0.0.1.
-    pub fn new(replicas: i64, base_port: u16) -> Result<Self> {
-        let constants = Constants { num_replicas: replicas, ..Constants::checked() };
-        constants.check()?;
-        Ok(Self { loopback: Loopback::new(base_port, 1..=replicas), constants: Arc::new(constants) })
-    }
-
-    /// Starts replica `id`, recovering its state from its write-ahead log in `data`.
-    pub async fn start(&self, data: &Path, id: i64) -> Result<(Node, Store)> {
-        let wal = Wal::open(data.join(format!("replica-{id}.wal")), &WalConfig::default())?;
-        let mut node = Node::new();
-        node.stop_with(&wal);
-        let (listener, addresses) = (self.loopback.listen(id).await?, self.loopback.addresses());
-        let config = MailboxConfig { model: self.constants.identity(), ..MailboxConfig::default() };
-        let network = Mailboxes::durable(Some(listener), [id], addresses, &config, &wal, "network")?;
-        let ((commands, wish), (told, answers)) = (input(64), output(64));
-        let parameters = ReplicaParameters {
-            others: Each(network.clone()),
-            network,
-            wish,
-            told: Family::from_iter([(id, told)]),
-            entries: Family::from_iter([(id, Durable::new(&wal, "entries", self.constants.no_entries()?)?)]),
-        };
-        node.spawn_durable(Replica::new(id, &self.constants, parameters)?, &wal, "replica")?;
-        Ok((node, Store { id, client: Client::new(commands, answers, |told| (told.by, told.number)) }))
-    }
-}
-
 impl Store {
+    /// Connects to `replica`. Call this once for each replica, because the handle takes all of its results.
+    pub fn new(replica: &ReplicaHandle) -> Result<Self> {
+        let client = Client::new(replica.wish()?, replica.handle("told")?, |told: &ToldRecord| (told.by, told.number));
+        Ok(Self { id: replica.id(), client })
+    }
+
     /// Submits a command and returns the value of `key` after the command has been applied.
     pub async fn call(&self, kind: CommandKind, key: Str, value: Str) -> Result<Str> {
         // The number identifies the command, and must be unique even across crashes.

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use mpcal_runtime::deploy::BoxError;
-use mpcal_runtime::resource::{output, Durable, Output, OutputReceiver};
+use mpcal_runtime::deploy::{BindContext, BoxError, Task};
+use mpcal_runtime::resource::{Output, OutputReceiver};
 use tokio::time::sleep;
 
 use crate::arguments::Arguments;
@@ -26,8 +26,7 @@ pub async fn run(arguments: &Arguments, data: &Path, id: i64) -> Result<()> {
         Ok(())
     });
     let cluster = deployment.loopback(arguments.base_port)?.data(data);
-    let started = deployment.start(&cluster, cluster.node_of(id)?).await;
-    started.map_err(|error| loopback::explain(error, &cluster))?.run().await?;
+    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
     Ok(())
 }
 
@@ -41,25 +40,15 @@ pub fn deployment(
     let payments = arguments.payments;
     model::deployment()
         .constants(Constants::for_production(arguments.branches, OPENING))
-        // Existing logs store the account as `account`, and the generated binding would call it `accounts[ID]`.
-        .bind_account(|branch| {
-            let opening = Account { balance: OPENING, paid: 0, received: 0 };
-            let account = Durable::new(&branch.node().wal()?, "account", opening)?;
-            branch.provide(account.load());
-            Ok(account)
-        })
-        .bind_statement(|branch| {
-            let (statement, statements) = output::<Account>(256);
-            branch.provide(statements);
-            Ok(statement)
-        })
+        .stored_as("accounts[_]", "account")
+        .bind_statement(BindContext::output)
         .serve_branch(move |branch| pay(branch, payments, pause))
         .serve_branch(move |branch| show_statements(branch, show.clone()))
 }
 
 /// Submits the `payments` that `branch` had not made before its last crash. Waits for `pause` before each.
 async fn pay(branch: BranchHandle, payments: i64, pause: Duration) -> Result<(), BoxError> {
-    let (recovered, orders) = (branch.handle::<Account>("account")?, branch.wish()?);
+    let (recovered, orders) = (branch.account()?.load(), branch.wish()?);
     let branches = branch.constants().num_branches;
     for number in recovered.paid..payments {
         if !pause.is_zero() {
@@ -72,11 +61,15 @@ async fn pay(branch: BranchHandle, payments: i64, pause: Duration) -> Result<(),
 }
 
 /// Passes the recovered account of `branch` to `show`, and then each statement.
-async fn show_statements(branch: BranchHandle, show: impl Fn(i64, Account) -> Result<()>) -> Result<(), BoxError> {
-    let statements: OutputReceiver<Account> = branch.handle("statement")?;
-    show(branch.id(), branch.handle("account")?)?;
-    loop {
-        let account = statements.receive().await;
-        show(branch.id(), account)?;
+fn show_statements(branch: BranchHandle, show: impl Fn(i64, Account) -> Result<()> + Send + 'static) -> impl Task<()> {
+    // This line runs before the branch's first step, so the account is the one on disk.
+    let recovered = branch.account().map(|account| account.load());
+    async move {
+        let statements: OutputReceiver<Account> = branch.handle("statement")?;
+        show(branch.id(), recovered?)?;
+        loop {
+            let account = statements.receive().await;
+            show(branch.id(), account)?;
+        }
     }
 }

@@ -127,7 +127,7 @@ const RUNS: &[Run] = &[
     Run {
         example: "loadbalancer",
         arguments: "--fetches 8",
-        constants: "NumServers = 3 NumClients = 4 Tries = 100 Wishes = 1000",
+        constants: "NumServers = 3 NumClients = 4 Tries = 100 Wishes = 1000 Faults = 1000",
         open: &["wishes", "files"],
         steps: 80,
         ..RUN
@@ -155,7 +155,7 @@ const RUNS: &[Run] = &[
         example: "modular",
         model: Some("consensus"),
         arguments: "--clients 2 --rounds 2",
-        constants: "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = TRUE",
+        constants: "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = 100",
         open: &["agreement"],
         without: &["Replica"],
         steps: 200,
@@ -164,7 +164,7 @@ const RUNS: &[Run] = &[
         example: "modular",
         model: Some("store"),
         arguments: "--clients 2 --rounds 2",
-        constants: "NumReplicas = 3 NumClients = 6 Rounds = 2 Places = 1 Commands = {}",
+        constants: "NumReplicas = 3 NumClients = 6 Rounds = 2 Places = 1 Commands = {} Crashes = 100",
         open: &["agreement", "clients"],
         without: &["Server"],
         steps: 100,
