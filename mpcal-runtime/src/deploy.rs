@@ -31,7 +31,11 @@ mod node;
 mod plan;
 #[cfg(feature = "deploy")]
 mod program;
+mod replication;
 mod running;
+mod selection;
+#[cfg(feature = "signatures")]
+mod signatures;
 mod stored;
 #[doc(hidden)]
 pub mod wiring;
@@ -55,6 +59,8 @@ use self::node::{NodeCore, NodeResources, HEARTBEATS};
 use self::plan::Plan;
 use self::running::Tasks;
 pub use self::running::{RunningCluster, RunningNode};
+#[cfg(feature = "signatures")]
+pub use self::signatures::Keyring;
 pub use self::wiring::Variable;
 use self::wiring::{
     Argument, Binder, Bindings, Console, ConstantSource, Erased, Launches, Mode, NodeWiring, OwnIndex, ServiceFactory,

@@ -45,6 +45,8 @@ pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, Mailb
 pub use net::peers::Peers;
 pub use net::secret::{FrameKey, Secret};
 #[cfg(feature = "signatures")]
+pub(crate) use net::signed::Signers;
+#[cfg(feature = "signatures")]
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};
 pub(crate) use net::wire5;
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

@@ -127,7 +127,7 @@ impl NodeCore {
     }
 
     /// Returns the name that `channel` has on the node's port, which embedded models share with the outer one.
-    fn qualified(&self, channel: &str) -> String {
+    pub(super) fn qualified(&self, channel: &str) -> String {
         match self.outer.as_ref().filter(|_| channel != HEARTBEATS) {
             Some(outer) => outer.qualified(&format!("{}.{channel}", self.model)),
             None => channel.to_owned(),

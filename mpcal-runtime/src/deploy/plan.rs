@@ -9,6 +9,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
+use super::selection::Selection;
 use crate::value::Value;
 
 /// The result of a survey. A process is identified by its position in `processes`.
@@ -206,30 +207,16 @@ impl Plan {
         name_with_id(name, id)
     }
 
-    /// Returns the processes that an item of [`NodeSpec::processes`] selects.
-    fn select(&self, item: &Value) -> Vec<usize> {
-        let all = |is_selected: &dyn Fn(&PlannedProcess) -> bool| -> Vec<usize> {
-            (0..self.processes.len()).filter(|n| is_selected(&self.processes[*n])).collect()
-        };
-        let mut found = all(&|process| process.id == *item);
-        if let (Value::Str(text), true) = (item, found.is_empty()) {
-            found = all(&|process| process.id.to_string() == **text);
-            if found.is_empty() {
-                found = all(&|process| process.name == &**text);
-            }
-        }
-        found
-    }
-
     /// Checks the description of a cluster against the model, and returns the node of each process.
     pub(super) fn place(&self, nodes: &[NodeSpec], settings: &Settings) -> Result<Placement, Fault> {
         check_nodes(nodes)?;
         self.check_resources(settings)?;
+        let selection = Selection::new(self.processes.iter().map(|process| (process.name, &process.id)));
         let mut sites: Vec<Option<(usize, usize)>> = vec![None; self.processes.len()];
         for (node, spec) in nodes.iter().enumerate() {
             for (item, id) in spec.processes.iter().enumerate() {
                 let fault = |message| Fault { site: Site::Process { node, item }, message };
-                let selected = self.select(id);
+                let selected = selection.select(id);
                 if selected.is_empty() {
                     let known = list(self.processes.iter().map(|process| &process.id));
                     return Err(fault(format!(

@@ -35,6 +35,7 @@ use tokio::task::AbortHandle;
 
 pub use self::certificates::Certificates;
 use super::mailbox::{Delivery, MailboxConfig, Mailboxes};
+use super::peers::Peers;
 use crate::base::encoding::encode;
 use crate::base::error::{Error, StepResult};
 use crate::host::{self, Listener};
@@ -139,6 +140,28 @@ pub struct Signed<K: Data, T: Data, V: Data> {
     _listener_task: Arc<ListenerTask>,
 }
 
+/// The processes that exchange signed statements, as seen by one of them.
+pub(crate) struct Signers<K> {
+    pub(crate) own: K,
+    /// The signing key of `own`.
+    pub(crate) key: SigningKey,
+    /// The public key of every process.
+    pub(crate) keys: BTreeMap<K, VerifyingKey>,
+    pub(crate) peers: Peers<K>,
+}
+
+impl<K: Data> Signers<K> {
+    fn new(own: K, key: SigningKey, processes: &BTreeMap<K, (SocketAddr, VerifyingKey)>) -> Self {
+        let keys = processes.iter().map(|(process, (_, key))| (process.clone(), *key)).collect();
+        let peers = processes.iter().map(|(process, (address, _))| (process.clone(), (*address).into())).collect();
+        Self { own, key, keys, peers }
+    }
+
+    fn others(&self) -> impl Iterator<Item = K> + '_ {
+        self.keys.keys().filter(|process| **process != self.own).cloned()
+    }
+}
+
 struct ListenerTask(AbortHandle);
 
 impl Drop for ListenerTask {
@@ -179,9 +202,19 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
         topics: impl IntoIterator<Item = T>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
-        let receiver = StatementReceiver::open(&own, listener.into(), processes, topics, config)?;
-        let others = processes.keys().filter(|process| **process != own).cloned().collect();
-        Ok(Self::start(own, key, others, &receiver, receiver.clone().listen()))
+        Self::open_among(Signers::new(own, key, processes), listener.into(), topics, config)
+    }
+
+    /// Opens the resource like [`open`](Self::open), with addresses that may change later.
+    pub(crate) fn open_among(
+        signers: Signers<K>,
+        listener: Listener,
+        topics: impl IntoIterator<Item = T>,
+        config: &MailboxConfig,
+    ) -> io::Result<Self> {
+        let receiver = StatementReceiver::open(&signers, listener, topics, config)?;
+        let others = signers.others().collect();
+        Ok(Self::start(signers.own, signers.key, others, &receiver, receiver.clone().listen()))
     }
 
     /// Creates the resource, and spawns `listen`, the future that receives other processes' statements. The spawned
@@ -223,9 +256,8 @@ struct StatementReceiver<K: Data, T: Data, V: Data> {
 
 impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
     fn open(
-        own: &K,
+        Signers { own, keys, peers, .. }: &Signers<K>,
         listener: Listener,
-        processes: &BTreeMap<K, (SocketAddr, VerifyingKey)>,
         topics: impl IntoIterator<Item = T>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
@@ -235,11 +267,9 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
         // sender.
         let outbox_capacity = (2 * table.len()).max(config.outbox_capacity);
         let config = MailboxConfig { delivery: Delivery::Reliable, outbox_capacity, ..config.clone() };
-        let addresses = processes.iter().map(|(process, (address, _))| (process.clone(), *address)).collect();
-        let network = Mailboxes::open(Some(listener), [own.clone()], &addresses, &config)?;
-        let keys = processes.iter().map(|(process, (_, key))| (process.clone(), *key)).collect();
+        let network = Mailboxes::builder(&config).listener(listener).local([own.clone()]).peers(peers).open()?;
         let inbox = network.inbox(own).map_err(|_| io::ErrorKind::NotFound)?.clone();
-        Ok(Self { inbox, keys: Arc::new(keys), table: Arc::new(table), network })
+        Ok(Self { inbox, keys: Arc::new(keys.clone()), table: Arc::new(table), network })
     }
 
     /// Receives, verifies and records statements forever.

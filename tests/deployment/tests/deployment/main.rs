@@ -9,6 +9,7 @@ mod network;
 mod opaque;
 mod opaque_compiler;
 mod opaque_values;
+mod replication;
 mod selective_receive;
 mod simulation;
 mod standard_models;

@@ -16,7 +16,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use super::{Signed, SigningKey, Statement, StatementReceiver, Statements, VerifyingKey};
+use super::{Signed, Signers, SigningKey, Statement, StatementReceiver, Statements, VerifyingKey};
 use crate::base::error::{Error, StepResult};
 use crate::host::Listener;
 use crate::resource::local::shared::Shared;
@@ -57,19 +57,30 @@ impl<K: Data, G: Data, T: Data, V: Data> Signed<K, (G, T), V> {
         quorum: usize,
         config: &MailboxConfig,
     ) -> io::Result<(Self, Certificates<G, T, V>)> {
-        let receiver = StatementReceiver::open(&own, listener.into(), processes, topics, config)?;
+        Self::certified_among(Signers::new(own, key, processes), listener.into(), topics, quorum, config)
+    }
+
+    /// Opens the resources like [`certified`](Self::certified), with addresses that may change later.
+    pub(crate) fn certified_among(
+        signers: Signers<K>,
+        listener: Listener,
+        topics: impl IntoIterator<Item = (G, T)>,
+        quorum: usize,
+        config: &MailboxConfig,
+    ) -> io::Result<(Self, Certificates<G, T, V>)> {
+        let receiver = StatementReceiver::open(&signers, listener, topics, config)?;
         let kinds = receiver.table.keys().map(|(kind, _)| (kind.clone(), Shared::new(Function::new())));
         let certificates = Certificates(Arc::new(kinds.collect()));
-        let all_processes: Arc<[K]> = processes.keys().cloned().collect();
+        let all_processes: Arc<[K]> = signers.keys.keys().cloned().collect();
         let collector = CertificateCollector {
             receiver: receiver.clone(),
             quorum,
             certificates: certificates.clone(),
             partial: BTreeMap::new(),
-            others: all_processes.iter().filter(|process| **process != own).cloned().collect(),
+            others: signers.others().collect(),
         };
         // Send statements to this process too, because its own signature counts towards a quorum.
-        Ok((Self::start(own, key, all_processes, &receiver, collector.run()), certificates))
+        Ok((Self::start(signers.own, signers.key, all_processes, &receiver, collector.run()), certificates))
     }
 }
 
