@@ -10,7 +10,8 @@ EXTENDS Integers, FiniteSets, TLC
 CONSTANTS
   NumNodes,
   NumBroadcasts,
-  \* For model checking only: the Byzantine nodes, and the values that can be broadcast.
+  \* For model checking: the Byzantine nodes, and the values that can be broadcast. A running node does not know the
+  \* liars, so its `Liars` is empty.
   Liars, Values
 
 \* The maximum number of Byzantine nodes that the protocol tolerates.
@@ -22,6 +23,11 @@ Nodes == 1..NumNodes
 Honest == Nodes \ Liars
 Broadcasts == 1..NumBroadcasts
 Sender(broadcast) == 1 + ((broadcast - 1) % NumNodes)
+
+\* Each node runs one process for each broadcast. The processes of the first broadcast have the IDs of their nodes.
+NodeOf(id) == 1 + ((id - 1) % NumNodes)
+BroadcastOf(id) == 1 + ((id - 1) \div NumNodes)
+Members == {id \in 1..(NumNodes * NumBroadcasts) : NodeOf(id) \notin Liars}
 
 \* The quorum size. Any two quorums have an honest node in common.
 Quorum == (NumNodes + Faults) \div 2 + 1
@@ -37,6 +43,8 @@ Named(heard, count) ==
 
 (*
 --mpcal Bracha {
+  import Requests, Replies;
+
   \* Authenticated links. A read yields the signed values that have arrived so far, by signer. Signatures cannot be
   \* forged. An honest node signs one value. A liar, until it falls silent, can show any value to any node, and change
   \* it later.
@@ -47,41 +55,19 @@ Named(heard, count) ==
       };
     }
     write {
-      yield (self :> $value) @@ $variable;
+      yield (NodeOf(self) :> $value) @@ $variable;
     }
   }
 
-  \* The application submits a value to broadcast.
-  mapping macro Wish {
-    read {
-      with (value \in Values) {
-        yield value;
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Delivers a value to a node's application.
-  mapping macro Delivery {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield $value;
-    }
-  }
-
-  archetype Node(ref said[_][_], ref wish, ref delivered[_], broadcast)
+  archetype Node(ref said[_][_], ref wish[_], ref delivered[_], broadcast)
   variables started = FALSE, echoed = FALSE, ready = FALSE, done = FALSE;
   {
     listen:
       while (~done) {
         either {
-          await self = Sender(broadcast) /\ ~started;
+          await NodeOf(self) = Sender(broadcast) /\ ~started;
           started := TRUE;
-          said[broadcast][Initial] := wish;
+          said[broadcast][Initial] := wish[self];
         } or {
           await ~echoed;
           with (heard = said[broadcast][Initial]) {
@@ -115,13 +101,18 @@ Named(heard, count) ==
 
   variables
     said = [broadcast \in Broadcasts |-> [kind \in {Initial, Echo, Ready} |-> [liar \in Liars |-> ""]]];
-    wish = TRUE;
-    delivered = [node \in Honest |-> ""];
+    wish = [id \in Members |-> 1];
+    delivered = [id \in Members |-> {}];
 
-  fair process (member \in Honest) == instance Node(ref said[_][_], ref wish, ref delivered[_], 1)
+  fair process (member \in Members) == instance Node(
+    ref said[_][_],
+    ref wish[_],
+    ref delivered[_],
+    BroadcastOf(self)
+  )
     mapping said[_][_] via SignedLink
-    mapping wish via Wish
-    mapping delivered[_] via Delivery;
+    mapping wish[_] via Requests(Values)
+    mapping delivered[_] via Replies;
 
   \* The liars may fall silent permanently.
   process (silence = 0)
@@ -136,19 +127,23 @@ Named(heard, count) ==
 --algorithm Bracha {
   variables
     said = [broadcast2 \in Broadcasts |-> [kind \in {Initial, Echo, Ready} |-> [liar \in Liars |-> ""]]];
-    wish = TRUE;
-    delivered = [node \in Honest |-> ""];
+    wish = [id \in Members |-> 1];
+    delivered = [id \in Members |-> {}];
 
-  fair process (member \in Honest)
-  variables broadcast = 1; started = FALSE; echoed = FALSE; ready = FALSE; done = FALSE;
+  fair process (member \in Members)
+  variables broadcast = BroadcastOf(self); started = FALSE; echoed = FALSE; ready = FALSE; done = FALSE;
   {
     listen:
       while (~done) {
         either {
-          await self = Sender(broadcast) /\ ~started;
+          await NodeOf(self) = Sender(broadcast) /\ ~started;
           started := TRUE;
-          with (value \in Values) {
-            said[broadcast][Initial] := self :> value @@ said[broadcast][Initial];
+          with (Choices = Values) {
+            await wish[self] > 0;
+            with (request \in Choices) {
+              wish[self] := wish[self] - 1;
+              said[broadcast][Initial] := NodeOf(self) :> request @@ said[broadcast][Initial];
+            };
           };
         } or {
           await ~echoed;
@@ -157,34 +152,34 @@ Named(heard, count) ==
               heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[broadcast][Initial][node]]) {
             await Sender(broadcast) \in DOMAIN heard2;
             echoed := TRUE;
-            said[broadcast][Echo] := self :> heard2[Sender(broadcast)] @@ said[broadcast][Echo];
+            said[broadcast][Echo] := NodeOf(self) :> heard2[Sender(broadcast)] @@ said[broadcast][Echo];
           };
         } or {
           await ~ready;
           with (heard3 \in SUBSET (DOMAIN said[broadcast][Echo]);
               lies2 \in [Liars -> Values];
-              value2 \in Named([node \in heard3 |-> IF node \in Liars THEN lies2[node]
-                ELSE said[broadcast][Echo][node]], Quorum)) {
+              value \in Named([node \in heard3 |-> IF node \in Liars THEN lies2[node] ELSE said[broadcast][Echo][node]],
+                Quorum)) {
             ready := TRUE;
-            said[broadcast][Ready] := self :> value2 @@ said[broadcast][Ready];
+            said[broadcast][Ready] := NodeOf(self) :> value @@ said[broadcast][Ready];
           };
         } or {
           await ~ready;
           with (heard4 \in SUBSET (DOMAIN said[broadcast][Ready]);
               lies3 \in [Liars -> Values];
-              value3 \in Named([node \in heard4 |-> IF node \in Liars THEN lies3[node]
+              value2 \in Named([node \in heard4 |-> IF node \in Liars THEN lies3[node]
                 ELSE said[broadcast][Ready][node]], Faults + 1)) {
             ready := TRUE;
-            said[broadcast][Ready] := self :> value3 @@ said[broadcast][Ready];
+            said[broadcast][Ready] := NodeOf(self) :> value2 @@ said[broadcast][Ready];
           };
         } or {
           await ready;
           with (heard5 \in SUBSET (DOMAIN said[broadcast][Ready]);
               lies4 \in [Liars -> Values];
-              value4 \in Named([node \in heard5 |-> IF node \in Liars THEN lies4[node]
+              value3 \in Named([node \in heard5 |-> IF node \in Liars THEN lies4[node]
                 ELSE said[broadcast][Ready][node]], 2 * Faults + 1)) {
             done := TRUE;
-            delivered[self] := value4;
+            delivered[self] := delivered[self] \cup {value3};
           };
         };
       };
@@ -204,7 +199,8 @@ Named(heard, count) ==
 \* BEGIN TRANSLATION
 \* END TRANSLATION
 
-Delivered == {delivered[node] : node \in Honest} \ {""}
+\* The values that were delivered in the first broadcast. The other broadcasts are independent of it.
+Delivered == UNION {delivered[node] : node \in Honest}
 
 \* No two honest nodes deliver different values.
 Agreement == Cardinality(Delivered) <= 1
@@ -215,7 +211,7 @@ Validity ==
     \A value \in Delivered : Sender(1) \in DOMAIN said[1][Initial] /\ said[1][Initial][Sender(1)] = value
 
 \* If one honest node delivers, all honest nodes eventually deliver.
-Totality == (Delivered # {}) ~> (\A node \in Honest : delivered[node] # "")
+Totality == (Delivered # {}) ~> (\A node \in Honest : delivered[node] # {})
 
 \* If the sender is honest, its value is eventually delivered.
 Arrival == <>(Sender(1) \in Liars \/ Delivered # {})

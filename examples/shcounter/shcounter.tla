@@ -36,53 +36,7 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
 
 (*
 --mpcal SharedCounter {
-  \* A durable FIFO link: each message arrives exactly once and in its sender's order, despite crashes of either end.
-  mapping macro Link {
-    read {
-      with (from \in {node \in Nodes : $variable[node] # <<>>}) {
-        with (message = Head($variable[from])) {
-          $variable[from] := Tail($variable[from]);
-          yield message;
-        };
-      };
-    }
-    write {
-      yield [$variable EXCEPT ![$value.from] = Append(@, $value)];
-    }
-  }
-
-  \* Multicast: the value written maps each recipient to its message.
-  mapping macro Links {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield [to \in Nodes |->
-               IF to \in DOMAIN $value THEN [$variable[to] EXCEPT ![self] = Append(@, $value[to])] ELSE $variable[to]];
-    }
-  }
-
-  \* A user requests an increment. The value read is a ticket that identifies the answer.
-  mapping macro Wish {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield self;
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Returns the counter's new value to the user.
-  mapping macro Told {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield Append($variable, $value);
-    }
-  }
+  import DurableLink, Broadcast, Requests, Replies;
 
   \* Sends a message of kind `what` to all other nodes.
   macro Tell(what) {
@@ -100,9 +54,18 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
     };
   }
 
-  archetype Member(ref network[_], ref others, ref wish, ref told, ref count[_])
+  \* @durable
+  archetype Member(
+    ref network[_],
+    ref others,
+    \* @typeAlias: request = { requestId: Int };
+    \* @type: $request;
+    ref wish,
+    ref told,
+    ref count[_]
+  )
   variables
-    \* The ticket of the pending local request, or Nothing.
+    \* The ID of the pending local request, or Nothing.
     ticket = Nothing;
     \* The coordinator that holds this node's promise: this node itself while it coordinates, or Nobody.
     promised = Nobody;
@@ -117,7 +80,7 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
         either {
           await promised = Nobody;
           if (ticket = Nothing) {
-            ticket := wish;
+            ticket := wish.requestId;
           };
           promised := self;
           open := NumNodes - 1;
@@ -140,7 +103,7 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
               if (open = 0) {
                 if (agreed) {
                   count[self] := count[self] + 1;
-                  told := [ticket |-> ticket, number |-> count[self]];
+                  told := [requestId |-> ticket, number |-> count[self]];
                   ticket := Nothing;
                 };
                 Tell(IF agreed THEN Commit ELSE Abort);
@@ -158,9 +121,10 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
   }
 
   variables
-    network = [to \in Nodes |-> [from \in Nodes |-> <<>>]];
+    network = [node \in Nodes |-> <<>>];
     wishes = Counts;
-    told = <<>>;
+    told = {};
+    \* @durable
     count = [node \in Nodes |-> 0];
 
   fair process (member \in Nodes) == instance Member(
@@ -170,18 +134,18 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
     ref told,
     ref count[_]
   )
-    mapping @1[_] via Link
-    mapping @2 via Links
-    mapping wishes via Wish
-    mapping told via Told;
+    mapping @1[_] via DurableLink
+    mapping @2 via Broadcast
+    mapping wishes via Requests({[requestId |-> wishes]})
+    mapping told via Replies;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm SharedCounter {
   variables
-    network = [to \in Nodes |-> [from \in Nodes |-> <<>>]];
+    network = [node \in Nodes |-> <<>>];
     wishes = Counts;
-    told = <<>>;
+    told = {};
     count = [node \in Nodes |-> 0];
 
   fair process (member \in Nodes)
@@ -192,65 +156,86 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
         either {
           await promised = Nobody;
           if (ticket = Nothing) {
-            await wishes > 0;
-            wishes := wishes - 1;
-            ticket := self;
+            with (Choices = {[requestId |-> wishes]}) {
+              await wishes > 0;
+              with (request \in Choices) {
+                wishes := wishes - 1;
+                ticket := request.requestId;
+              };
+            };
           };
           promised := self;
           open := NumNodes - 1;
           agreed := TRUE;
-          network := [to \in Nodes |-> IF to \in DOMAIN [other \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]]
-                THEN [network[to] EXCEPT ![self] = Append(@, [other \in Nodes \ {self} |->
-                [kind |-> Prepare, from |-> self]][to])] ELSE network[to]];
+          assert DOMAIN [other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]] \subseteq DOMAIN network;
+          network := [receiver \in DOMAIN network |-> IF receiver \notin DOMAIN
+                [other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]] THEN network[receiver]
+                ELSE [other \in DOMAIN network[receiver] \cup {self} |-> IF other # self THEN network[receiver][other]
+                ELSE IF self \in DOMAIN network[receiver] THEN
+                Append(network[receiver][other], [other3 \in Nodes \ {self} |->
+                [kind |-> Prepare, from |-> self]][receiver])
+                ELSE <<[other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]][receiver]>>]];
         } or {
-          with (from \in {node \in Nodes : network[self][node] # <<>>};
-              message = Head(network[self][from]);
-              network2 = [network EXCEPT ![self][from] = Tail(network[self][from])];
-              message2 = message) {
-            if (message2.kind = Prepare) {
+          with (sender \in DOMAIN network[self];
+              queue = network[self][sender];
+              network2 = [network EXCEPT ![self] = [other \in
+                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
+                THEN Tail(queue) ELSE network[self][other]]];
+              message = Head(queue)) {
+            if (message.kind = Prepare) {
               if (promised = Nobody) {
-                promised := message2.from;
-                network := [network2 EXCEPT ![message2.from] =
-                      [network2[message2.from] EXCEPT ![[kind |-> Yes, from |-> self].from] =
-                      Append(@, [kind |-> Yes, from |-> self])]];
-              } else if (promised < message2.from) {
-                waiting := waiting \cup {message2.from};
+                promised := message.from;
+                network := [network2 EXCEPT ![message.from] =
+                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
+                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
+                      THEN Append(network2[message.from][other], [kind |-> Yes, from |-> self])
+                      ELSE <<[kind |-> Yes, from |-> self]>>]];
+              } else if (promised < message.from) {
+                waiting := waiting \cup {message.from};
                 network := network2;
               } else {
-                network := [network2 EXCEPT ![message2.from] =
-                      [network2[message2.from] EXCEPT ![[kind |-> No, from |-> self].from] =
-                      Append(@, [kind |-> No, from |-> self])]];
+                network := [network2 EXCEPT ![message.from] =
+                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
+                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
+                      THEN Append(network2[message.from][other], [kind |-> No, from |-> self])
+                      ELSE <<[kind |-> No, from |-> self]>>]];
               };
-            } else if (message2.kind \in {Yes, No}) {
+            } else if (message.kind \in {Yes, No}) {
               open := open - 1;
-              agreed := agreed /\ message2.kind = Yes;
+              agreed := agreed /\ message.kind = Yes;
               if (open = 0) {
                 if (agreed) {
                   count[self] := count[self] + 1;
-                  told := Append(told, [ticket |-> ticket, number |-> count[self]]);
+                  told := told \cup {[requestId |-> ticket, number |-> count[self]]};
                   ticket := Nothing;
                 };
-                with (network3 \in {[to \in Nodes |-> IF to \in DOMAIN
-                      [other \in Nodes \ {self} |-> [kind |-> IF agreed THEN Commit ELSE Abort, from |-> self]]
-                      THEN [network2[to] EXCEPT ![self] = Append(@,
-                      [other \in Nodes \ {self} |-> [kind |-> IF agreed THEN Commit ELSE Abort, from |-> self]][to])]
-                      ELSE network2[to]]}) {
-                  if (waiting = {}) {
-                    promised := Nobody;
-                    network := network3;
-                  } else {
-                    promised := Smallest(waiting);
-                    waiting := waiting \ {promised};
-                    network := [network3 EXCEPT ![promised] =
-                          [network3[promised] EXCEPT ![[kind |-> Yes, from |-> self].from] =
-                          Append(@, [kind |-> Yes, from |-> self])]];
+                with (value = [other \in Nodes \ {self} |-> [kind |-> IF agreed THEN Commit ELSE Abort, from |-> self]])
+                      {
+                  assert DOMAIN value \subseteq DOMAIN network2;
+                  with (network3 \in {[receiver \in DOMAIN network2 |-> IF receiver \notin DOMAIN value
+                        THEN network2[receiver] ELSE [other \in DOMAIN network2[receiver]
+                        \cup {self} |-> IF other # self THEN network2[receiver][other]
+                        ELSE IF self \in DOMAIN network2[receiver]
+                        THEN Append(network2[receiver][other], value[receiver]) ELSE <<value[receiver]>>]]}) {
+                    if (waiting = {}) {
+                      promised := Nobody;
+                      network := network3;
+                    } else {
+                      promised := Smallest(waiting);
+                      waiting := waiting \ {promised};
+                      network := [network3 EXCEPT ![promised] =
+                            [other \in DOMAIN network3[promised] \cup {self} |-> IF other # self
+                            THEN network3[promised][other] ELSE IF self \in DOMAIN network3[promised]
+                            THEN Append(network3[promised][other], [kind |-> Yes, from |-> self])
+                            ELSE <<[kind |-> Yes, from |-> self]>>]];
+                    };
                   };
                 };
               } else {
                 network := network2;
               };
-            } else if (promised = message2.from) {
-              if (message2.kind = Commit) {
+            } else if (promised = message.from) {
+              if (message.kind = Commit) {
                 count[self] := count[self] + 1;
               };
               if (waiting = {}) {
@@ -259,8 +244,11 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
               } else {
                 promised := Smallest(waiting);
                 waiting := waiting \ {promised};
-                network := [network2 EXCEPT ![promised] = [network2[promised] EXCEPT
-                      ![[kind |-> Yes, from |-> self].from] = Append(@, [kind |-> Yes, from |-> self])]];
+                network := [network2 EXCEPT ![promised] = [other \in DOMAIN network2[promised]
+                      \cup {self} |-> IF other # self THEN network2[promised][other]
+                      ELSE IF self \in DOMAIN network2[promised]
+                      THEN Append(network2[promised][other], [kind |-> Yes, from |-> self])
+                      ELSE <<[kind |-> Yes, from |-> self]>>]];
               };
             } else {
               network := network2;
@@ -277,10 +265,10 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
 \* END TRANSLATION
 
 \* Users receive consecutive numbers, no matter which node they ask.
-NextNumber == \A n \in 1..Len(told) : told[n].number = n
+NextNumber == {reply.number : reply \in told} = 1..Cardinality(told)
 
 \* When no message is in flight, all copies are equal and no node has an outstanding promise.
 Settled ==
-  (\A from, to \in Nodes : network[to][from] = <<>>) =>
-    \A node \in Nodes : count[node] = Len(told) /\ promised[node] = Nobody
+  (\A node \in Nodes : network[node] = <<>>) =>
+    \A node \in Nodes : count[node] = Cardinality(told) /\ promised[node] = Nobody
 =============================================================================

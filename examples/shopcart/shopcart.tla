@@ -55,6 +55,8 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
 
 (*
 --mpcal ShopCart {
+  import Requests, Crash, restart;
+
   \* The variable holds a replica's whole history, because a peer may receive any past state at any time.
   mapping macro AddWins {
     read {
@@ -65,39 +67,13 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     }
   }
 
-  \* A user adds or removes an item.
-  mapping macro Wish {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      with (kind \in {Put, Drop}; item \in Items) {
-        yield [kind |-> kind, item |-> item];
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Shows the cart to the user.
+  \* Shows the cart to the user. Unlike a reply, a cart answers no request and replaces the last one.
   mapping macro Screen {
     read {
       assert FALSE;
     }
     write {
       yield $value;
-    }
-  }
-
-  \* Triggers a crash. Model checking bounds the number of crashes.
-  mapping macro Sometimes {
-    read {
-      await $variable > 0;
-      $variable := $variable - 1;
-      yield TRUE;
-    }
-    write {
-      assert FALSE;
     }
   }
 
@@ -128,7 +104,7 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
           screen[self] := seen;
         } or {
           await crash;
-          goto start;
+          restart();
         };
       };
   }
@@ -137,18 +113,19 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     carts = [node \in Nodes |-> <<Empty>>];
     screens = [node \in Nodes |-> {}];
     wishes = Changes;
+    down = FALSE;
     crashes = Crashes;
 
   fair process (shopper \in Nodes) == instance Shopper(
     ref carts[_],
     ref wishes,
     ref screens[_],
-    ref crashes
+    ref down
   )
     mapping carts[_] via AddWins
-    mapping wishes via Wish
+    mapping wishes via Requests([kind: {Put, Drop}, item: Items])
     mapping screens[_] via Screen
-    mapping crashes via Sometimes;
+    mapping down via Crash(ref crashes);
 
   \* Gossip: a node merges any past state of any peer. States may be delayed, duplicated, reordered, or superseded and
   \* lost. A partitioned node is one that merges nothing for a while.
@@ -173,6 +150,7 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     carts = [node \in Nodes |-> <<Empty>>];
     screens = [node \in Nodes |-> {}];
     wishes = Changes;
+    down = FALSE;
     crashes = Crashes;
 
   fair process (shopper \in Nodes)
@@ -184,28 +162,40 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     shop:
       while (TRUE) {
         either {
-          await wishes > 0;
-          wishes := wishes - 1;
-          with (kind \in {Put, Drop}; item \in Items; change = [kind |-> kind, item |-> item]) {
-            if (change.kind = Put) {
-              carts[self] := Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self]))
-                    \cup {change.item}));
-            } else {
-              carts[self] := Then(carts[self], Changed(Now(carts[self]), self,
-                    Content(Now(carts[self])) \ {change.item}));
+          with (Choices = [kind : {Put, Drop}, item : Items]) {
+            await wishes > 0;
+            with (request \in Choices) {
+              wishes := wishes - 1;
+              with (change = request) {
+                if (change.kind = Put) {
+                  carts[self] := Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self]))
+                        \cup {change.item}));
+                } else {
+                  carts[self] := Then(carts[self], Changed(Now(carts[self]), self,
+                        Content(Now(carts[self])) \ {change.item}));
+                };
+                seen := Content(Now(carts[self]));
+                screens[self] := seen;
+                assert (change.item \in seen) = (change.kind = Put);
+              };
             };
-            seen := Content(Now(carts[self]));
-            screens[self] := seen;
-            assert (change.item \in seen) = (change.kind = Put);
           };
         } or {
           await Content(Now(carts[self])) # seen;
           seen := Content(Now(carts[self]));
           screens[self] := seen;
         } or {
-          await crashes > 0;
-          crashes := crashes - 1;
-          await TRUE;
+          with (branch \in 1..2) {
+            await branch = 2 => crashes > 0;
+            with (crashes2 = crashes - 1; crashRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
+              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
+                  down2 \in {IF branch = 1 THEN down ELSE TRUE}) {
+                down := down2 || crashes := crashes3;
+              };
+              await crashRead;
+            };
+          };
+          seen := {};
           goto start;
         };
       };
@@ -231,9 +221,9 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
 *)
 
 \* BEGIN TRANSLATION PCal-36d448bb03b264c740c5381a17e4d2ac
-VARIABLES carts, screens, wishes, crashes, pc, seen
+VARIABLES pc, carts, screens, wishes, down, crashes, seen
 
-vars == << carts, screens, wishes, crashes, pc, seen >>
+vars == << pc, carts, screens, wishes, down, crashes, seen >>
 
 ProcSet == (Nodes) \cup ({-node : node \in Nodes})
 
@@ -241,6 +231,7 @@ Init == (* Global variables *)
         /\ carts = [node \in Nodes |-> <<Empty>>]
         /\ screens = [node \in Nodes |-> {}]
         /\ wishes = Changes
+        /\ down = FALSE
         /\ crashes = Crashes
         (* Process shopper *)
         /\ seen = [self \in Nodes |-> {}]
@@ -251,35 +242,42 @@ start(self) == /\ pc[self] = "start"
                /\ seen' = [seen EXCEPT ![self] = Content(Now(carts[self]))]
                /\ screens' = [screens EXCEPT ![self] = seen'[self]]
                /\ pc' = [pc EXCEPT ![self] = "shop"]
-               /\ UNCHANGED << carts, wishes, crashes >>
+               /\ UNCHANGED << carts, wishes, down, crashes >>
 
 shop(self) == /\ pc[self] = "shop"
-              /\ \/ /\ wishes > 0
-                    /\ wishes' = wishes - 1
-                    /\ \E kind \in {Put, Drop}:
-                         \E item \in Items:
-                           LET change == [kind |-> kind, item |-> item] IN
-                             /\ IF change.kind = Put
-                                   THEN /\ carts' = [carts EXCEPT ![self] =          Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self]))
-                                                                            \cup {change.item}))]
-                                   ELSE /\ carts' = [carts EXCEPT ![self] =          Then(carts[self], Changed(Now(carts[self]), self,
-                                                                            Content(Now(carts[self])) \ {change.item}))]
-                             /\ seen' = [seen EXCEPT ![self] = Content(Now(carts'[self]))]
-                             /\ screens' = [screens EXCEPT ![self] = seen'[self]]
-                             /\ Assert((change.item \in seen'[self]) = (change.kind = Put), 
-                                       "Failure of assertion at line 196, column 13.")
+              /\ \/ /\ LET Choices == [kind : {Put, Drop}, item : Items] IN
+                         /\ wishes > 0
+                         /\ \E request \in Choices:
+                              /\ wishes' = wishes - 1
+                              /\ LET change == request IN
+                                   /\ IF change.kind = Put
+                                         THEN /\ carts' = [carts EXCEPT ![self] =          Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self]))
+                                                                                  \cup {change.item}))]
+                                         ELSE /\ carts' = [carts EXCEPT ![self] =          Then(carts[self], Changed(Now(carts[self]), self,
+                                                                                  Content(Now(carts[self])) \ {change.item}))]
+                                   /\ seen' = [seen EXCEPT ![self] = Content(Now(carts'[self]))]
+                                   /\ screens' = [screens EXCEPT ![self] = seen'[self]]
+                                   /\ Assert((change.item \in seen'[self]) = (change.kind = Put), 
+                                             "Failure of assertion at line 179, column 17.")
                     /\ pc' = [pc EXCEPT ![self] = "shop"]
-                    /\ UNCHANGED crashes
+                    /\ UNCHANGED <<down, crashes>>
                  \/ /\ Content(Now(carts[self])) # seen[self]
                     /\ seen' = [seen EXCEPT ![self] = Content(Now(carts[self]))]
                     /\ screens' = [screens EXCEPT ![self] = seen'[self]]
                     /\ pc' = [pc EXCEPT ![self] = "shop"]
-                    /\ UNCHANGED <<carts, wishes, crashes>>
-                 \/ /\ crashes > 0
-                    /\ crashes' = crashes - 1
-                    /\ TRUE
+                    /\ UNCHANGED <<carts, wishes, down, crashes>>
+                 \/ /\ \E branch \in 1..2:
+                         /\ branch = 2 => crashes > 0
+                         /\ LET crashes2 == crashes - 1 IN
+                              \E crashRead \in {IF branch = 1 THEN FALSE ELSE TRUE}:
+                                /\ \E crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2}:
+                                     \E down2 \in {IF branch = 1 THEN down ELSE TRUE}:
+                                       /\ crashes' = crashes3
+                                       /\ down' = down2
+                                /\ crashRead
+                    /\ seen' = [seen EXCEPT ![self] = {}]
                     /\ pc' = [pc EXCEPT ![self] = "start"]
-                    /\ UNCHANGED <<carts, screens, wishes, seen>>
+                    /\ UNCHANGED <<carts, screens, wishes>>
 
 shopper(self) == start(self) \/ shop(self)
 
@@ -291,7 +289,7 @@ hear(self) == /\ pc[self] = "hear"
                          /\ after # Now(carts[node])
                          /\ carts' = [carts EXCEPT ![node] = Append(carts[node], after)]
               /\ pc' = [pc EXCEPT ![self] = "hear"]
-              /\ UNCHANGED << screens, wishes, crashes, seen >>
+              /\ UNCHANGED << screens, wishes, down, crashes, seen >>
 
 hearing(self) == hear(self)
 

@@ -14,8 +14,9 @@ EXTENDS Integers, Sequences, FiniteSets, TLC
 CONSTANTS
   NumNodes,
   NumSlots,
-  \* For model checking only: the Byzantine nodes, the values that can be proposed, the slots that may time out, the
-  \* slots in which the liars may stay silent, and the number of processes that read the log.
+  \* For model checking: the Byzantine nodes, the values that can be proposed, the slots that may time out, the slots
+  \* in which the liars may stay silent, and the number of processes that read the log. A running node does not know
+  \* the liars, so its `Liars` is empty.
   Liars, Values, Hasty, Silent, NumReaders
 
 \* The maximum number of Byzantine nodes that the protocol tolerates.
@@ -68,6 +69,8 @@ Path(blocks, start, slot) ==
 
 (*
 --mpcal Simplex {
+  import Requests, Replies;
+
   \* Authenticated links. A read yields the signed values that have arrived so far, by signer. Signatures cannot be
   \* forged. An honest node signs one value. A liar can show any value, and a different one to each node.
   mapping macro SignedLink {
@@ -105,28 +108,6 @@ Path(blocks, start, slot) ==
     }
     write {
       yield $variable + 1;
-    }
-  }
-
-  \* The application submits a value for the log.
-  mapping macro Wish {
-    read {
-      with (value \in Values) {
-        yield value;
-      };
-    }
-    write {
-      assert FALSE;
-    }
-  }
-
-  \* Delivers final log entries to a node's application.
-  mapping macro Delivery {
-    read {
-      assert FALSE;
-    }
-    write {
-      yield $variable \o $value;
     }
   }
 
@@ -177,7 +158,7 @@ Path(blocks, start, slot) ==
       };
   }
 
-  \* Reconstructs the log from the certificates alone.
+  \* Reconstructs the log from the certificates alone, and delivers it in batches.
   archetype Reader(ref certified[_], ref log[_])
   variables last = 0;
   {
@@ -198,9 +179,9 @@ Path(blocks, start, slot) ==
     said \in {[kind \in {Proposal, Vote, Skip, Final} |-> [slot \in Slots |->
                  [liar \in IF slot \in silent THEN {} ELSE Liars |-> NoBlock]]] : silent \in SUBSET Silent};
     late = [node \in Honest |-> 1];
-    wish = TRUE;
-    \* @type: Int -> Seq($entry);
-    log = [reader \in Readers |-> <<>>];
+    wish = NumSlots;
+    \* @type: Int -> Set(Seq($entry));
+    log = [reader \in Readers |-> {}];
 
   fair process (member \in Honest) == instance Node(
     ref said[_][_],
@@ -211,11 +192,11 @@ Path(blocks, start, slot) ==
     mapping @1[_][_] via SignedLink
     mapping @2[_] via Certified
     mapping late[_] via Patience
-    mapping wish via Wish;
+    mapping wish via Requests(Values);
 
   fair process (user \in Readers) == instance Reader(ref said[_], ref log[_])
     mapping said[_] via Certified
-    mapping log[_] via Delivery;
+    mapping log[_] via Replies;
 }
 
 \* BEGIN PLUSCAL TRANSLATION
@@ -224,8 +205,8 @@ Path(blocks, start, slot) ==
     said \in {[kind \in {Proposal, Vote, Skip, Final} |-> [slot2 \in Slots |->
           [liar \in (IF slot2 \in silent THEN {} ELSE Liars) |-> NoBlock]]] : silent \in SUBSET Silent};
     late = [node \in Honest |-> 1];
-    wish = TRUE;
-    log = [reader \in Readers |-> <<>>];
+    wish = NumSlots;
+    log = [reader \in Readers |-> {}];
 
   fair process (member \in Honest)
   variables slot = 1; tip = 0; voted = 0; skipped = 0;
@@ -236,10 +217,15 @@ Path(blocks, start, slot) ==
         either {
           await self = Leader(slot) /\ voted < slot;
           voted := slot;
-          with (value \in Values;
-              block = [parent |-> tip, value |-> value];
-              said2 = [said EXCEPT ![Proposal][slot] = self :> block @@ said[Proposal][slot]]) {
-            said := [said2 EXCEPT ![Vote][slot] = self :> block @@ said2[Vote][slot]];
+          with (Choices = Values) {
+            await wish > 0;
+            with (request \in Choices) {
+              wish := wish - 1;
+              with (block = [parent |-> tip, value |-> request];
+                  said2 = [said EXCEPT ![Proposal][slot] = self :> block @@ said[Proposal][slot]]) {
+                said := [said2 EXCEPT ![Vote][slot] = self :> block @@ said2[Vote][slot]];
+              };
+            };
           };
         } or {
           await voted < slot;
@@ -301,8 +287,8 @@ Path(blocks, start, slot) ==
           await Head(path) <= last;
           assert Head(path) = last;
           last := slot3;
-          log[self] := log[self] \o [i \in 1..Len(path) - 1 |->
-                [slot |-> path[i + 1], value |-> blocks[path[i + 1]].value]];
+          log[self] := log[self] \cup {[i \in 1..Len(path) - 1 |->
+                [slot |-> path[i + 1], value |-> blocks[path[i + 1]].value]]};
         };
       };
   }
@@ -320,5 +306,5 @@ NoFork ==
   IN \A earlier, later \in finals : earlier < later => Head(Path(blocks, earlier, later)) = earlier
 
 \* The last slot's block eventually enters every reader's log. This needs an honest leader and no timeout in that slot.
-Progress == <>(\A reader \in Readers : \E i \in 1..Len(log[reader]) : log[reader][i].slot = NumSlots)
+Progress == <>(\A reader \in Readers : \E batch \in log[reader] : \E i \in 1..Len(batch) : batch[i].slot = NumSlots)
 =============================================================================

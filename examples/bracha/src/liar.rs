@@ -3,15 +3,17 @@
 
 use anyhow::Result;
 use loopback::liar::Liar;
+use mpcal_runtime::deploy::{Cluster, Keyring};
 use mpcal_runtime::value::Str;
 
-use crate::node::{value, Cluster, Topic};
+use crate::model::Constants;
+use crate::node::{topics, value, Topic};
 
 /// Runs the Byzantine node `id` until the future is dropped.
-pub async fn run(cluster: &Cluster, id: i64) -> Result<()> {
+pub async fn run(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
     let mut liar: Liar<Topic, Str> =
-        Liar::open(id, &cluster.loopback, &cluster.keys, cluster.constants.identity()).await?;
-    for topic in cluster.topics() {
+        Liar::open(id, &cluster.nodes, &keys, cluster.constants.production_identity()).await?;
+    for topic in topics(&cluster.constants) {
         match topic.0 / 4 % 4 {
             0 => {} // Stay silent.
             1 => liar.send_garbage().await,

@@ -9,20 +9,18 @@ mod node;
 #[cfg(test)]
 mod simulated;
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{ensure, Context, Result};
+use anyhow::{anyhow, ensure, Context, Result};
 use clap::Parser;
-use loopback::keys::Keys;
-use loopback::Loopback;
+use mpcal_runtime::deploy::{Cluster, Keyring};
 use mpcal_runtime::resource::OutputReceiver;
 use mpcal_runtime::value::Str;
 use tokio::time::timeout;
 
 use crate::arguments::{Arguments, Role};
 use crate::model::Constants;
-use crate::node::{value, Cluster};
+use crate::node::{deliveries, deployment, submit, value, NODES};
 
 /// The code generated from `bracha.tla`.
 mod model {
@@ -38,46 +36,41 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 #[tokio::main]
 async fn main() -> Result<()> {
     let Arguments { role, broadcasts, keys, base_port } = Arguments::parse();
-    let constants = Constants { num_broadcasts: broadcasts, ..Constants::checked() };
-    constants.check()?;
     let temporary = tempfile::tempdir()?;
-    let cluster = Cluster {
-        loopback: Loopback::new(base_port, 1..=constants.num_nodes),
-        constants: Arc::new(constants),
-        keys: Keys(keys.unwrap_or_else(|| temporary.path().to_owned())),
-    };
+    let own = role.map_or(1..=NODES, |(Role::Node { id } | Role::Liar { id })| id..=id);
+    let keys = loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
+    let cluster = node::cluster(broadcasts, base_port);
     match role {
-        None => run_all(&cluster).await,
-        Some(Role::Node { id }) => run_node(&cluster, id).await,
-        Some(Role::Liar { id }) => liar::run(&cluster, id).await,
+        None => run_all(&cluster, keys).await,
+        Some(Role::Node { id }) => run_node(cluster, keys, id).await,
+        Some(Role::Liar { id }) => liar::run(cluster, keys, id).await,
     }
 }
 
 /// Runs the honest node `id` and prints the values that it delivers.
-async fn run_node(cluster: &Cluster, id: i64) -> Result<()> {
-    let (mut node, delivered) = cluster.start(id).await?;
-    cluster.loopback.announce_when_ready(&mut node, id);
-    let show = async {
-        for (broadcast, delivered) in (1..).zip(delivered) {
+async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
+    let deployment = deployment(keys).serve(|node| submit(node, Duration::ZERO)).serve(|node| async move {
+        for (broadcast, delivered) in (1..).zip(deliveries(&node)?) {
             println!("{broadcast}: {}", delivered.receive().await.as_str());
         }
-    };
-    tokio::select! {
-        ended = node.run() => drop(ended?),
-        () = show => {}
-    }
+        Ok(())
+    });
+    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
     Ok(())
 }
 
 /// Runs three honest nodes and the Byzantine node, and checks the deliveries.
-async fn run_all(cluster: &Cluster) -> Result<()> {
+async fn run_all(cluster: &Cluster<Constants>, keys: Keyring<i64>) -> Result<()> {
     let check = async {
-        let ((_one, first), (_two, second), (_three, third)) =
-            tokio::try_join!(cluster.start(1), cluster.start(2), cluster.start(3))?;
-        check(cluster, &[first, second, third]).await
+        let mut running = loopback::liar::start_honest(&deployment(keys.clone()), cluster).await?;
+        for node in running.nodes() {
+            submit(node.handle(), Duration::ZERO).await.map_err(|error| anyhow!(error))?;
+        }
+        let nodes: Vec<_> = running.nodes().iter().map(|node| deliveries(node)).collect::<Result<_, _>>()?;
+        running.watch(check(&cluster.constants, &nodes)).await
     };
     tokio::select! {
-        failed = liar::run(cluster, LIAR) => failed,
+        failed = liar::run(cluster.clone(), keys.clone(), LIAR) => failed,
         checked = check => checked,
     }
 }
@@ -86,12 +79,12 @@ async fn run_all(cluster: &Cluster) -> Result<()> {
 ///
 /// Every node must deliver each broadcast of an honest sender unchanged. If one node has delivered a broadcast of the
 /// Byzantine sender, all must deliver the same value.
-async fn check(cluster: &Cluster, nodes: &[Vec<OutputReceiver<Str>>]) -> Result<()> {
+async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) -> Result<()> {
     let started = Instant::now();
-    let broadcasts = (0..).zip(1..=cluster.constants.num_broadcasts);
+    let broadcasts = (0..).zip(1..=constants.num_broadcasts);
     let (mut liar_broadcasts, mut arrived) = (Vec::new(), 0);
     for (index, broadcast) in broadcasts {
-        if cluster.constants.sender(broadcast)? == LIAR {
+        if constants.sender(broadcast)? == LIAR {
             liar_broadcasts.push(index);
             continue;
         }

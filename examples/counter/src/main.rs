@@ -12,10 +12,11 @@ mod simulated;
 use anyhow::Result;
 use clap::{value_parser, Parser};
 use loopback::read_commands;
+use mpcal_runtime::deploy::BoxError;
 use mpcal_runtime::value::Data;
 
-use crate::model::{Change, ChangeKind};
-use crate::server::{Cluster, Page};
+use crate::model::{Change, ChangeKind, ServerHandle};
+use crate::server::Page;
 
 /// The code generated from `counter.tla`.
 mod model {
@@ -38,7 +39,7 @@ struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = value_parser!(i64).range(1..=1_000_000))]
     changes: i64,
 
-    /// The first port on 127.0.0.1; the servers use consecutive ports, three per server
+    /// Server 1's port on 127.0.0.1; the other servers use the following ports
     #[arg(long, value_name = "PORT", default_value_t = 8300, value_parser = value_parser!(u16).range(1..=64_000))]
     base_port: u16,
 }
@@ -46,18 +47,20 @@ struct Arguments {
 #[tokio::main]
 async fn main() -> Result<()> {
     let Arguments { server, servers, changes, base_port } = Arguments::parse();
-    let cluster = Cluster::new(servers, base_port)?;
-    let Some(id) = server else { return measure::run(&cluster, servers, changes).await };
-    let (mut node, page) = cluster.start(id, None).await?;
-    cluster.looks.announce_when_ready(&mut node, id);
-    tokio::select! {
-        ended = node.run() => ended.map(drop).map_err(Into::into),
-        () = serve_stdin(page) => Ok(()),
+    let deployment = server::deployment(servers, false);
+    let cluster = server::cluster(&deployment, base_port)?;
+    if let Some(id) = server {
+        loopback::launch(&deployment.serve_server(serve_stdin), cluster, Some(id)).await?.run().await?;
+        return Ok(());
     }
+    let mut running = loopback::launch(&deployment, cluster, None).await?;
+    let pages = running.processes().iter().map(Page::new).collect::<Result<_, _>>()?;
+    running.watch(measure::run(pages, changes)).await
 }
 
 /// Applies the commands from standard input, and prints the page whenever it changes.
-async fn serve_stdin(mut page: Page) {
+async fn serve_stdin(server: ServerHandle) -> Result<(), BoxError> {
+    let mut page = Page::new(&server)?;
     let mut commands = read_commands("`look`, `vote 1`, `vote -1` or `label KEY TEXT`", |words| {
         let (kind, by, key, text) = match *words {
             ["look"] => (ChangeKind::Look, 0, "", ""),

@@ -4,23 +4,17 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use mpcal_runtime::Node;
 use tokio::time::timeout;
 
 use crate::model::{Change, ChangeKind, Seen};
-use crate::server::{Cluster, Page, RETRY};
+use crate::server::{Page, RETRY};
 
 /// The longest wait for a server to converge. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Starts all servers in this process, runs both measurements and prints the results.
-pub async fn run(cluster: &Cluster, servers: i64, changes: i64) -> Result<()> {
-    let (mut nodes, mut pages): (Vec<Node>, Vec<Page>) = Default::default();
-    for id in 1..=servers {
-        let (node, page) = cluster.start(id, None).await?;
-        nodes.push(node);
-        pages.push(page);
-    }
+/// Runs both measurements on the `pages` of all servers, and prints the results.
+pub async fn run(mut pages: Vec<Page>, changes: i64) -> Result<()> {
+    let servers = pages.len();
     let mut times = measure_latency(&mut pages, changes).await?;
     times.sort_unstable();
     let (median, p99) = (times[times.len() / 2], times[times.len() * 99 / 100]);

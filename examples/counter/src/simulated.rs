@@ -3,15 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
 use fastrand::Rng;
 use mpcal_check::simulation::{self, Faults};
-use mpcal_runtime::wal::{Wal, WalConfig};
+use mpcal_runtime::deploy::BoxError;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::model::{Change, ChangeKind, Seen};
-use crate::server::{Cluster, Page};
+use crate::model::{Change, ChangeKind, Seen, ServerHandle};
+use crate::server::{self, Page};
 
 const CHANGES: i64 = 80;
 
@@ -45,12 +44,10 @@ impl Workload {
 #[test]
 fn servers_converge_under_faults() {
     let summary = simulation::check(3, |mut simulation| {
-        let cluster = Arc::new(Cluster::new(3, 8000).expect("the constants are valid"));
         let workload = Arc::new(Mutex::new(Workload::default()));
-        for id in 1..=3 {
-            let (cluster, workload) = (cluster.clone(), workload.clone());
-            simulation.node(format!("server {id}"), move || run_node(cluster.clone(), workload.clone(), id));
-        }
+        let shared = workload.clone();
+        let deployment = server::deployment(3, true).serve_server(move |server| run_user(server, shared.clone()));
+        simulation.deploy_cluster(&deployment, &server::cluster(&deployment, 8000).expect("the constants are valid"));
         let during = Duration::from_secs(20);
         simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
         simulation.run(|_| async move {
@@ -63,22 +60,10 @@ fn servers_converge_under_faults() {
     println!("{summary}");
 }
 
-/// Runs server `id` and its simulated user, from one start of the server until its next crash.
-async fn run_node(cluster: Arc<Cluster>, workload: Arc<Mutex<Workload>>, id: i64) -> Result<()> {
-    let wal = Wal::open("page.wal", &WalConfig::default())?;
-    let (mut node, mut page) = cluster.start(id, Some(&wal)).await?;
-    node.stop_with(&wal);
-    tokio::select! {
-        biased;
-        ended = node.join() => drop(ended?),
-        () = run_user(&mut page, &workload, id as usize - 1) => {}
-    }
-    bail!("server {id} exited unexpectedly")
-}
-
-/// Submits changes one at a time until none remain, then records each page that the server shows.
-async fn run_user(page: &mut Page, workload: &Mutex<Workload>, index: usize) {
-    let mut done = 0;
+/// Runs the simulated user of `server` until its next crash. Submits changes one at a time until none remain, then
+/// records each page that the server shows.
+async fn run_user(server: ServerHandle, workload: Arc<Mutex<Workload>>) -> Result<(), BoxError> {
+    let (mut page, index, mut done) = (Page::new(&server)?, server.id() as usize - 1, 0);
     loop {
         let number = {
             let mut workload = workload.lock();

@@ -1,26 +1,55 @@
 //! A Byzantine process for testing protocols. It can equivocate, forge and replay statements, and send garbage.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use anyhow::{anyhow, Result};
+use anyhow::{anyhow, Context, Result};
 use fastrand::Rng;
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::host::Stream;
-use mpcal_runtime::resource::{MailboxConfig, Mailboxes, SigningKey, Statement};
+use mpcal_runtime::deploy::{Cluster, Deployable, Deployment, Keyring, NodeSpec, RunningCluster};
+use mpcal_runtime::host::Channels;
+use mpcal_runtime::resource::{MailboxConfig, Mailboxes, Peers, SigningKey, Statement};
 use mpcal_runtime::value::{Data, Seq};
 use mpcal_runtime::{Abort, Identity, MappingMacro, Section, StepResult};
 use tokio::io::AsyncWriteExt;
 use tokio::time::{sleep, timeout};
 
-use crate::keys::Keys;
-use crate::Loopback;
+use crate::launch;
+
+/// The variable through which the examples' models exchange signed messages, and hence the name of its channel.
+const CHANNEL: &str = "said";
+
+/// Describes the nodes `node-1`, `node-2` and so on, with consecutive ports on 127.0.0.1. The processes from 1 to
+/// `process_count` are dealt out to them in turn, so each node's first process has the node's ID.
+pub fn cluster<C>(constants: C, base_port: u16, node_count: i64, process_count: i64) -> Cluster<C> {
+    let node = |(id, port): (i64, u16)| {
+        let processes = (id..=process_count).step_by(node_count as usize);
+        NodeSpec::new(format!("node-{id}"), SocketAddr::from((Ipv4Addr::LOCALHOST, port)), processes)
+    };
+    Cluster::new(constants, (1..=node_count).zip(base_port..).map(node))
+}
+
+/// Starts all nodes of `cluster` except the last one, whose place a [`Liar`] takes.
+///
+/// # Errors
+/// Fails if a node cannot start, for example because its port is in use.
+pub async fn start_honest<M: Deployable>(
+    deployment: &Deployment<M>,
+    cluster: &Cluster<M::Constants>,
+) -> Result<RunningCluster<M::Constants>> {
+    let mut running = launch(deployment, cluster.clone(), Some(1)).await?;
+    for id in 2..cluster.nodes.len() as i64 {
+        running.insert(launch(deployment, cluster.clone(), Some(id)).await?.take(cluster.node_of(id)?)?);
+    }
+    Ok(running)
+}
 
 /// A Byzantine process for testing protocols that use signed messages. Each message has a topic of type `T` and a value
 /// of type `V`.
 pub struct Liar<T: Data, V: Data> {
     id: i64,
     key: SigningKey,
-    loopback: Loopback,
+    addresses: Peers<i64>,
     network: Mailboxes<i64, Seq<Statement<i64, T, V>>>,
     /// The random number generator that drives this process's choices. Its seed is fixed.
     pub random: Rng,
@@ -37,19 +66,22 @@ async fn commit_with_retry<T>(mut act: impl FnMut(&mut Section) -> StepResult<T>
 }
 
 impl<T: Data, V: Data> Liar<T, V> {
-    /// Joins the system as process `id`: publishes a key and opens a mailbox, as an honest process does.
+    /// Takes the place of the node `id` among the `nodes` of a [`cluster`], whose model has the identity `model`.
     ///
     /// # Errors
-    /// Fails if the process's port is in use or its public key cannot be written.
-    pub async fn open(id: i64, loopback: &Loopback, keys: &Keys, model: Identity) -> Result<Self> {
-        let (key, listener) = (keys.create(id)?, loopback.listen(id).await?);
-        let config = MailboxConfig { model, ..MailboxConfig::default() };
-        let network = Mailboxes::open(Some(listener), [id], loopback.addresses(), &config)?;
-        Ok(Self { id, key, loopback: loopback.clone(), network, random: Rng::with_seed(7) })
+    /// Fails if the node's port is in use, or if `keys` lacks its signing key.
+    pub async fn open(id: i64, nodes: &[NodeSpec], keys: &Keyring<i64>, model: Identity) -> Result<Self> {
+        let key = keys.signing_key(&id).with_context(|| format!("node {id} has no signing key"))?.clone();
+        let own = &nodes[id as usize - 1].address;
+        let port = own.listen().await.with_context(|| format!("cannot listen on {own}, see --base-port"))?;
+        let addresses: Peers<i64> = (1..).zip(nodes.iter().map(|node| node.address.channel(CHANNEL))).collect();
+        let mailboxes = Mailboxes::builder(&MailboxConfig { model, ..MailboxConfig::default() });
+        let network = mailboxes.listener(Channels::new(port).listener(CHANNEL)).local([id]).peers(&addresses).open()?;
+        Ok(Self { id, key, addresses, network, random: Rng::with_seed(7) })
     }
 
     fn peers(&self) -> Vec<i64> {
-        self.loopback.addresses().keys().copied().filter(|process| *process != self.id).collect()
+        self.addresses.to_map().into_keys().filter(|process| *process != self.id).collect()
     }
 
     /// Sends each peer a signed message about `topic`. The value is picked at random from `choices` for each peer, so
@@ -96,8 +128,8 @@ impl<T: Data, V: Data> Liar<T, V> {
     /// Connects to every process and sends it random bytes.
     pub async fn send_garbage(&mut self) {
         let bytes: Vec<u8> = (0..self.random.usize(1..1000)).map(|_| self.random.u8(..)).collect();
-        for address in self.loopback.addresses().values() {
-            if let Ok(stream) = Stream::connect(*address).await {
+        for address in self.addresses.to_map().values() {
+            if let Ok(stream) = address.connect().await {
                 let (_reader, mut writer) = stream.into_split();
                 let _ = timeout(Duration::from_secs(1), writer.write_all(&bytes)).await;
             }

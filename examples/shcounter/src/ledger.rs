@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use anyhow::{ensure, Result};
 use parking_lot::Mutex;
 
-use crate::member::Counter;
+use crate::member::increment;
+use crate::model::MemberHandle;
 
 /// A record of the numbers that the counter has handed out.
 pub struct Ledger {
@@ -37,11 +38,11 @@ impl Ledger {
         self.state.lock().requested == self.counts
     }
 
-    /// Increments `counter` once and returns `true`. Returns `false` instead if the workload has no increments left.
+    /// Increments the counter at `member` and returns `true`. Returns `false` if the workload has no increments left.
     ///
     /// Fails if the counter returns a wrong number. The number must be unique, must exceed every number seen before the
     /// request, and must not exceed the number of requests so far.
-    pub async fn count(&self, counter: &Counter) -> Result<bool> {
+    pub async fn count(&self, member: &MemberHandle) -> Result<bool> {
         let known = {
             let mut state = self.state.lock();
             if state.requested == self.counts {
@@ -50,7 +51,7 @@ impl Ledger {
             state.requested += 1;
             state.newest
         };
-        let number = counter.next().await?;
+        let number = increment(member).await?;
         let mut state = self.state.lock();
         ensure!(state.numbers.insert(number), "number {number} was handed out twice");
         ensure!(number > known, "the counter returned {number} after it had returned {known}");

@@ -15,10 +15,12 @@ use std::time::Instant;
 use anyhow::Result;
 use clap::{value_parser, Parser};
 use loopback::read_commands;
+use mpcal_runtime::deploy::BoxError;
 use tokio::task::JoinSet;
 
 use crate::ledger::Ledger;
-use crate::member::{Cluster, Counter};
+use crate::member::{deployment, increment};
+use crate::model::MemberHandle;
 
 /// The code generated from `shcounter.tla`.
 mod model {
@@ -54,29 +56,22 @@ async fn main() -> Result<()> {
     let Arguments { node, nodes, counts, data, base_port } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
-    std::fs::create_dir_all(&data)?;
-    let cluster = Cluster::new(nodes, base_port)?;
+    let deployment = deployment(nodes);
+    let cluster = deployment.loopback(base_port)?.name_nodes("node").data(data);
     if let Some(id) = node {
-        let (mut node, counter) = cluster.start(&data, id).await?;
-        cluster.loopback.announce_when_ready(&mut node, id);
-        return tokio::select! {
-            ended = node.run() => ended.map(drop).map_err(Into::into),
-            () = serve_stdin(&counter) => Ok(()),
-        };
+        loopback::launch(&deployment.serve_member(serve_stdin), cluster, Some(id)).await?.run().await?;
+        return Ok(());
     }
-    let mut members = Vec::new();
-    for id in 1..=nodes {
-        members.push(cluster.start(&data, id).await?);
-    }
+    let mut running = loopback::launch(&deployment, cluster, None).await?;
     let (started, ledger, mut tasks) = (Instant::now(), Arc::new(Ledger::new(counts)), JoinSet::new());
-    for (_, counter) in &members {
-        let (ledger, counter) = (ledger.clone(), counter.clone());
+    for member in running.processes::<MemberHandle>() {
+        let ledger = ledger.clone();
         tasks.spawn(async move {
-            while ledger.count(&counter).await? {}
-            Ok::<_, anyhow::Error>(())
+            while ledger.count(&member).await? {}
+            anyhow::Ok(())
         });
     }
-    while let Some(done) = tasks.join_next().await {
+    while let Some(done) = running.watch(async { anyhow::Ok(tasks.join_next().await) }).await? {
         done??;
     }
     let seconds = started.elapsed().as_secs_f64();
@@ -90,13 +85,13 @@ async fn main() -> Result<()> {
 }
 
 /// Increments the counter and prints the result for each `count` command on standard input.
-async fn serve_stdin(counter: &Counter) {
+async fn serve_stdin(member: MemberHandle) -> Result<(), BoxError> {
     let mut commands = read_commands("`count`", |words| (*words == ["count"]).then_some(()));
     while commands.recv().await.is_some() {
-        match counter.next().await {
+        match increment(&member).await {
             Ok(number) => println!("{number}"),
             Err(error) => eprintln!("error: {error}"),
         }
     }
-    std::future::pending().await
+    Ok(())
 }

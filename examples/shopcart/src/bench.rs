@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use mpcal_runtime::resource::InputSender;
+use mpcal_runtime::resource::{AddWinsSet, InputSender};
 use mpcal_runtime::value::{Set, Str};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -12,8 +12,8 @@ use tokio::time::timeout;
 
 use crate::arguments::Arguments;
 use crate::broadcast;
-use crate::model::{Change, ChangeKind};
-use crate::node::NodeSettings;
+use crate::model::{Change, ChangeKind, ShopperHandle};
+use crate::node::{self, Carts};
 
 /// The longest wait for a node to show a change. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -22,12 +22,13 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub async fn run(arguments: &Arguments) -> Result<()> {
     println!("nodes  seen by all, µs: median     99 %  bare broadcast: median     99 %  all at once, changes a second");
     for nodes in 3.min(arguments.nodes)..=arguments.nodes {
-        let mut handles = Vec::new();
-        for id in 1..=nodes {
-            handles.push(LocalNode::start(arguments, id, nodes).await?);
-        }
-        let ours = measure_latency(&mut handles, arguments.changes).await?;
-        let rate = measure_throughput(&mut handles, arguments.changes).await?;
+        let deployment = node::deployment(nodes).bind_cart(|shopper| shopper.replica::<AddWinsSet<Str>>());
+        // Use different ports for each cluster size, because the previous cluster's ports may not be free yet.
+        let cluster = node::cluster(&deployment, arguments.base_port + 10 * (nodes - 2) as u16)?;
+        let mut running = loopback::launch(&deployment, cluster, None).await?;
+        let mut handles: Vec<_> = running.processes().iter().map(LocalNode::new).collect::<Result<_>>()?;
+        let ours = running.watch(measure_latency(&mut handles, arguments.changes)).await?;
+        let rate = running.watch(measure_throughput(&mut handles, arguments.changes)).await?;
         let bare = broadcast::measure(nodes, arguments.changes).await?;
         let ((median, p99), (bare_median, bare_p99)) = (quantiles(ours), quantiles(bare));
         println!("{nodes:5}  {median:24} {p99:8} {bare_median:23} {bare_p99:8} {rate:30.0}");
@@ -47,28 +48,19 @@ struct LocalNode {
     id: i64,
     changes: InputSender<Change>,
     shown: watch::Receiver<Set<Str>>,
-    node: JoinHandle<()>,
+    /// The task that copies each cart to `shown`.
+    watcher: JoinHandle<()>,
 }
 
 impl LocalNode {
-    async fn start(arguments: &Arguments, id: i64, nodes: i64) -> Result<Self> {
-        // Use different ports for each cluster size, because the previous cluster's ports may not be free yet.
-        let base_port = arguments.base_port + 10 * (nodes - 2) as u16;
-        let settings = NodeSettings { id, nodes, base_port, through: None };
-        let (mut node, changes, seen) = settings.start(None).await?;
-        let (sender, shown) = watch::channel(Set::new());
-        let node = tokio::spawn(async move {
-            let show = async {
-                loop {
-                    sender.send_replace(seen.receive().await);
-                }
-            };
-            tokio::select! {
-                _ = node.join() => {}
-                () = show => {}
+    fn new(shopper: &ShopperHandle) -> Result<Self> {
+        let (seen, (sender, shown)) = (shopper.handle::<Carts>("screen")?, watch::channel(Set::new()));
+        let watcher = tokio::spawn(async move {
+            loop {
+                sender.send_replace(seen.receive().await);
             }
         });
-        Ok(Self { id, changes, shown, node })
+        Ok(Self { id: shopper.id(), changes: shopper.wish()?, shown, watcher })
     }
 
     async fn submit(&self, kind: ChangeKind, item: &Str) {
@@ -85,7 +77,7 @@ impl LocalNode {
 
 impl Drop for LocalNode {
     fn drop(&mut self) {
-        self.node.abort();
+        self.watcher.abort();
     }
 }
 

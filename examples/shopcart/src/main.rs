@@ -33,7 +33,6 @@ async fn main() -> Result<()> {
         Some(data) => (data.clone(), None),
         None => tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?,
     };
-    std::fs::create_dir_all(&data)?;
     match arguments.role {
         None => demo::run(&arguments, &data).await,
         Some(Role::Node { id, through }) => node::run(&arguments, &data, id, through).await,

@@ -4,16 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{bail, Result};
 use mpcal_check::simulation::{self, Faults};
-use mpcal_runtime::resource::{InputSender, OutputReceiver};
+use mpcal_runtime::deploy::BoxError;
 use mpcal_runtime::value::{Set, Str};
-use mpcal_runtime::wal::{Wal, WalConfig};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::model::{Change, ChangeKind};
-use crate::node::NodeSettings;
+use crate::model::{Change, ChangeKind, ShopperHandle};
+use crate::node::{self, Carts};
 
 const NODES: i64 = 3;
 
@@ -48,10 +46,9 @@ impl Shop {
 fn carts_converge_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
         let shop = Arc::new(Mutex::new(Shop::default()));
-        for id in 1..=NODES {
-            let shop = shop.clone();
-            simulation.node(format!("node {id}"), move || run_node(shop.clone(), id));
-        }
+        let shared = shop.clone();
+        let deployment = node::deployment(NODES).serve_shopper(move |shopper| run_user(shopper, shared.clone()));
+        simulation.deploy_cluster(&deployment, &node::cluster(&deployment, 8000).expect("the constants are valid"));
         let during = Duration::from_secs(20);
         simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
         simulation.run(|_| async move {
@@ -64,23 +61,10 @@ fn carts_converge_under_faults() {
     println!("{summary}");
 }
 
-/// Runs node `id` and its simulated user, from one start of the node until its next crash.
-async fn run_node(shop: Arc<Mutex<Shop>>, id: i64) -> Result<()> {
-    let wal = Wal::open("cart.wal", &WalConfig::default())?;
-    let settings = NodeSettings { id, nodes: NODES, base_port: 8000, through: None };
-    let (mut node, changes, seen) = settings.start(Some(&wal)).await?;
-    node.stop_with(&wal);
-    tokio::select! {
-        biased;
-        ended = node.join() => drop(ended?),
-        () = run_user(&shop, id, &changes, &seen) => {}
-    }
-    bail!("node {id} exited unexpectedly")
-}
-
-/// Simulates the user of node `id`, who adds items and removes half of them again. After the last change, keeps
-/// recording each cart that the node shows.
-async fn run_user(shop: &Mutex<Shop>, id: i64, changes: &InputSender<Change>, seen: &OutputReceiver<Set<Str>>) {
+/// Simulates the user of `shopper` until its next crash. The user adds items and removes half of them again, and after
+/// the last change keeps recording each cart that the node shows.
+async fn run_user(shopper: ShopperHandle, shop: Arc<Mutex<Shop>>) -> Result<(), BoxError> {
+    let (id, changes, seen) = (shopper.id(), shopper.wish()?, shopper.handle::<Carts>("screen")?);
     loop {
         let number = {
             let mut shop = shop.lock();
@@ -97,12 +81,12 @@ async fn run_user(shop: &Mutex<Shop>, id: i64, changes: &InputSender<Change>, se
         let item = Str::from(format!("thing {number} of {id}"));
         let change = |kind| Change { item: item.clone(), kind };
         changes.send(change(ChangeKind::Put)).await;
-        while !next_cart(shop, id, seen).await.contains(&item) {}
+        while !next_cart(&shop, id, &seen).await.contains(&item) {}
         if number % 2 == 0 {
             shop.lock().kept.insert(item);
         } else {
             changes.send(change(ChangeKind::Drop)).await;
-            while next_cart(shop, id, seen).await.contains(&item) {}
+            while next_cart(&shop, id, &seen).await.contains(&item) {}
             shop.lock().removed.insert(item);
         }
         sleep(Duration::from_millis(200)).await;
@@ -110,7 +94,7 @@ async fn run_user(shop: &Mutex<Shop>, id: i64, changes: &InputSender<Change>, se
 }
 
 /// Waits until node `id` shows a new cart, records it and returns it.
-async fn next_cart(shop: &Mutex<Shop>, id: i64, seen: &OutputReceiver<Set<Str>>) -> Set<Str> {
+async fn next_cart(shop: &Mutex<Shop>, id: i64, seen: &Carts) -> Set<Str> {
     let cart = seen.receive().await;
     shop.lock().seen.insert(id, cart.clone());
     cart

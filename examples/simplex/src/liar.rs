@@ -3,15 +3,16 @@
 
 use anyhow::Result;
 use loopback::liar::Liar;
+use mpcal_runtime::deploy::{Cluster, Keyring};
 use mpcal_runtime::value::Str;
 
-use crate::model::{Block, FINAL, PROPOSAL, SKIP, VOTE};
-use crate::node::{Cluster, Topic};
+use crate::model::{Block, Constants, FINAL, PROPOSAL, SKIP, VOTE};
+use crate::node::Topic;
 
 /// Runs the Byzantine node `id` until the future is dropped.
-pub async fn run(cluster: &Cluster, id: i64) -> Result<()> {
+pub async fn run(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
     let (constants, lie) = (&cluster.constants, Str::from("lies"));
-    let mut liar: Liar<Topic, Block> = Liar::open(id, &cluster.loopback, &cluster.keys, constants.identity()).await?;
+    let mut liar: Liar<Topic, Block> = Liar::open(id, &cluster.nodes, &keys, constants.production_identity()).await?;
     liar.send_garbage().await;
     loop {
         let statement = liar.receive().await?;

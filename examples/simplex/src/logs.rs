@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{bail, ensure, Result};
-use mpcal_runtime::resource::OutputReceiver;
+use anyhow::{ensure, Result};
 use mpcal_runtime::value::Seq;
-use mpcal_runtime::Node;
 use parking_lot::Mutex;
 
-use crate::model::Entry;
+use crate::model::{Entry, UserHandle};
+use crate::node::NODES;
 
 /// The logs of the honest nodes. Each log must be a prefix of the longest one.
 #[derive(Default)]
@@ -22,19 +21,11 @@ struct State {
 }
 
 impl Logs {
-    /// Reads and checks the log of node `id` until it has at least `entries` entries.
-    pub async fn read(&self, id: i64, node: &mut Node, log: &OutputReceiver<Seq<Entry>>, entries: usize) -> Result<()> {
-        let read = async {
-            while self.add(id, &log.receive().await)? < entries {}
-            Ok(())
-        };
-        tokio::select! {
-            read = read => read,
-            ended = node.join() => {
-                ended?;
-                bail!("node {id} exited unexpectedly")
-            }
-        }
+    /// Reads and checks the log of the node of `reader` until it has at least `entries` entries.
+    pub async fn read(&self, reader: &UserHandle, entries: usize) -> Result<()> {
+        let log = reader.log()?;
+        while self.add(reader.id() - NODES, &log.receive().await)? < entries {}
+        Ok(())
     }
 
     /// Appends `new_entries` to the log of node `id` and returns its new length. Fails if the log diverges from the

@@ -14,12 +14,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
 use clap::Parser;
+use mpcal_runtime::deploy::{Cluster, Keyring};
 use tokio::time::timeout;
 
 use crate::arguments::{Arguments, Role};
 use crate::logs::Logs;
-use crate::model::Entry;
-use crate::node::Cluster;
+use crate::model::{Constants, Entry, UserHandle};
+use crate::node::{deployment, NODES};
 
 /// The code generated from `simplex.tla`.
 mod model {
@@ -36,60 +37,53 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 async fn main() -> Result<()> {
     let Arguments { role, entries, keys, base_port } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
+    let own = role.map_or(1..=NODES, |(Role::Node { id } | Role::Liar { id })| id..=id);
+    let keys = loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
     // Allow more slots than entries: the Byzantine node's slots may be skipped, and so may others on a busy machine.
-    let cluster = Cluster::new(4 * entries, base_port, keys.as_deref().unwrap_or(temporary.path()))?;
+    let cluster = node::cluster(4 * entries, base_port);
     match role {
-        None => run_all(&cluster, entries as usize).await,
-        Some(Role::Node { id }) => run_node(&cluster, id).await,
-        Some(Role::Liar { id }) => liar::run(&cluster, id).await,
+        None => run_all(&cluster, keys, entries as usize).await,
+        Some(Role::Node { id }) => run_node(cluster, keys, id).await,
+        Some(Role::Liar { id }) => liar::run(cluster, keys, id).await,
     }
 }
 
 /// Runs the honest node `id` and prints its log entries as they become final.
-async fn run_node(cluster: &Cluster, id: i64) -> Result<()> {
-    let (mut node, log) = cluster.start(id).await?;
-    cluster.loopback.announce_when_ready(&mut node, id);
-    let show = async {
+async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
+    let deployment = deployment(keys).serve_user(|reader| async move {
+        let log = reader.log()?;
         loop {
             for Entry { slot, value } in log.receive().await.iter() {
                 println!("{slot}: {}", value.as_str());
             }
         }
-    };
-    tokio::select! {
-        ended = node.run() => ended.map(drop).map_err(Into::into),
-        () = show => Ok(()),
-    }
+    });
+    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
+    Ok(())
 }
 
 /// Runs three honest nodes and the Byzantine node until every honest log has `entries` entries.
-async fn run_all(cluster: &Cluster, entries: usize) -> Result<()> {
+async fn run_all(cluster: &Cluster<Constants>, keys: Keyring<i64>, entries: usize) -> Result<()> {
     let agree = async {
-        let nodes = tokio::try_join!(cluster.start(1), cluster.start(2), cluster.start(3))?;
-        let ((mut one, first), (mut two, second), (mut three, third)) = nodes;
-        let (started, logs) = (Instant::now(), Logs::default());
-        let read = async {
-            tokio::try_join!(
-                logs.read(1, &mut one, &first, entries),
-                logs.read(2, &mut two, &second, entries),
-                logs.read(3, &mut three, &third, entries),
-            )
-        };
+        let mut running = loopback::liar::start_honest(&deployment(keys.clone()), cluster).await?;
+        let (started, logs, readers) = (Instant::now(), Logs::default(), running.processes::<UserHandle>());
+        let read = |index: usize| logs.read(&readers[index], entries);
+        let read = running.watch(async { tokio::try_join!(read(0), read(1), read(2)) });
         timeout(TIMEOUT, read).await.with_context(|| format!("timed out waiting for {entries} log entries"))??;
-        report(cluster, &logs.common(), started.elapsed())
+        report(&cluster.constants, &logs.common(), started.elapsed())
     };
     tokio::select! {
-        failed = liar::run(cluster, LIAR) => failed,
+        failed = liar::run(cluster.clone(), keys.clone(), LIAR) => failed,
         agreed = agree => agreed,
     }
 }
 
 /// Prints statistics about `log`, and checks that no entry was forged. If the leader of a log slot was honest, the
 /// slot's entry must hold a value that this leader proposed.
-fn report(cluster: &Cluster, log: &[Entry], elapsed: Duration) -> Result<()> {
+fn report(constants: &Constants, log: &[Entry], elapsed: Duration) -> Result<()> {
     let (mut liar_entries, mut slots) = (0, 0);
     for Entry { slot, value } in log {
-        let leader = cluster.constants.leader(*slot)?;
+        let leader = constants.leader(*slot)?;
         liar_entries += i32::from(leader == LIAR);
         let is_genuine = leader == LIAR || value.as_str().ends_with(&format!("of node {leader}"));
         ensure!(is_genuine, "slot {slot} contains {value:?}, which its leader, node {leader}, never proposed");

@@ -7,12 +7,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Result;
 use mpcal_check::simulation::{self, Faults};
 use tokio::time::sleep;
 
 use crate::logs::Logs;
-use crate::node::Cluster;
+use crate::node::{self, NODES};
 use crate::{liar, LIAR};
 
 const ENTRIES: usize = 120;
@@ -20,14 +19,15 @@ const ENTRIES: usize = 120;
 #[test]
 fn honest_logs_never_diverge_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
-        let directory = tempfile::tempdir().expect("a temporary directory can be created");
-        let cluster = Arc::new(Cluster::new(2000, 8000, directory.path()).expect("the constants are valid"));
+        let (cluster, keys) = (node::cluster(2000, 8000), loopback::keys::fixed(NODES));
         let logs = Arc::new(Logs::default());
-        for id in (1..=4).filter(|id| *id != LIAR) {
-            let (cluster, logs) = (cluster.clone(), logs.clone());
-            simulation.node(format!("node {id}"), move || run_node(cluster.clone(), logs.clone(), id));
-        }
-        simulation.node("liar", move || run_liar(cluster.clone()));
+        let shared = logs.clone();
+        let deployment = node::deployment(keys.clone()).serve_user(move |reader| {
+            let logs = shared.clone();
+            async move { Ok(logs.read(&reader, usize::MAX).await?) }
+        });
+        simulation.deploy_except(&deployment, &cluster, &["node-4"]);
+        simulation.node("liar", move || liar::run(cluster.clone(), keys.clone(), LIAR));
         let (during, per_minute) = (Duration::from_secs(5), 60.0);
         let faults = Faults {
             during,
@@ -45,14 +45,4 @@ fn honest_logs_never_diverge_under_faults() {
         })
     });
     println!("{summary}");
-}
-
-/// Runs the honest node `id` as a simulated node, and checks its log against the other nodes' logs.
-async fn run_node(cluster: Arc<Cluster>, logs: Arc<Logs>, id: i64) -> Result<()> {
-    let (mut node, log) = cluster.start(id).await?;
-    logs.read(id, &mut node, &log, usize::MAX).await
-}
-
-async fn run_liar(cluster: Arc<Cluster>) -> Result<()> {
-    liar::run(&cluster, LIAR).await
 }
