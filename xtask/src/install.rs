@@ -107,6 +107,7 @@ impl Sandbox {
             let manifest = fs::read_to_string(self.0.join(within(template)).join("Cargo.toml"))?;
             ensure!(manifest.contains(&format!("mpcal-runtime = {{ {dependency}")), "wrong source in:\n{manifest}");
             expect(&mut self.tool(&within(template), &format!("verify {model}.tla")), "no error was found")?;
+            run(&mut self.cargo(&within(template), "build --release"))?;
         }
         expect(&mut self.tool(&within("queue"), "verify --compiled dqueue.tla"), "no error was found")?;
         expect(&mut self.cargo(&within("queue"), "run --release"), "done")?;
