@@ -443,3 +443,20 @@ fn a_comment_that_only_starts_like_an_annotation_is_prose() {
                  }";
     assert!(!rust_of("Naturals", block).contains("fn deployment"));
 }
+
+#[test]
+fn a_link_starts_without_messages() {
+    let is_rejected = |inbox: &str| {
+        let model = compilation(&format!(
+            "import ReliableLink;
+             archetype A(ref net[_]) {{ a: skip; }}
+             variables net = [n \\in {{1, 2}} |-> {inbox}];
+             process (p = 1) == instance A(ref net[_]) mapping net[_] via ReliableLink;"
+        ));
+        let _ = model.pluscal();
+        codes(&model).contains(&"standard-mapping")
+    };
+    assert!(is_rejected("IF n = 1 THEN 2 :> <<5>> ELSE <<>>"));
+    assert!(is_rejected("CASE n = 1 -> (2 :> <<5>>) @@ <<>> [] OTHER -> <<>>"));
+    assert!(!is_rejected("IF n = 1 THEN <<>> ELSE <<>>"));
+}

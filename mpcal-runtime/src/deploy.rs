@@ -22,6 +22,7 @@
 //! | reach a process's clients and variables | [`NodeHandle::process`], [`RunningCluster::process`] |
 //! | run two models on the same nodes | the generated method `embed`, [`Process::embedded`], [`seam`] |
 
+mod aliasing;
 mod cluster;
 mod embedded;
 mod error;
@@ -371,6 +372,7 @@ impl<M: Wiring> Deployment<M> {
     fn check(&self, cluster: &Cluster<M::Constants>) -> Result<(Arc<Plan>, Identity)> {
         let (plan, identity) = self.survey(&cluster.constants)?;
         plan.check_bindings()?;
+        aliasing::check(&plan.aliases)?;
         let placement = plan.place(&cluster.nodes, &cluster.settings)?;
         let absent: Vec<_> = (0..placement.len()).filter(|process| placement[*process].is_none()).collect();
         if !absent.is_empty() {

@@ -56,9 +56,11 @@ fn is_stored(model: &Model, process: &Process) -> bool {
         Argument::Ref(variable, ..) => Some(variable),
         Argument::Value(_) => None,
     });
+    let maps = |standard| parameters(model, process, standard).next().is_some();
     archetype.is_durable
         || archetype.locals.iter().chain(passed).any(|variable| model.variable(*variable).is_durable)
-        || parameters(model, process, Standard::DurableLink).next().is_some()
+        || maps(Standard::DurableLink)
+        || maps(Standard::Call) && maps(Standard::Crash)
 }
 
 fn calls<'m>(model: &'m Model, process: &'m Process) -> BTreeSet<&'m str> {

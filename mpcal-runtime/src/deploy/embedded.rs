@@ -90,6 +90,13 @@ impl NodeCore {
         drains
     }
 
+    /// Returns the futures that wait until every receiver of a queued message of any model has been connected.
+    pub(super) fn contacts(&self) -> Vec<Boxed<()>> {
+        let mut contacts: Vec<_> = self.resources.lock().contacts.iter().map(|contact| contact()).collect();
+        contacts.extend(self.embedded().iter().flat_map(|core| core.contacts()));
+        contacts
+    }
+
     /// Updates the address books of all models, given the address of each process of this one.
     pub(super) fn update_addresses(&self, addresses: &[Option<Address>]) {
         self.resources.lock().address_books.iter_mut().for_each(|update| update(addresses));

@@ -16,6 +16,7 @@ use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
 use crate::exec::node::{FinalState, StopHandle};
 use crate::host::{self, Address, Boxed, Channels, Listener};
+use crate::resource::Goal;
 use crate::resource::{self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
@@ -56,6 +57,8 @@ pub(super) struct NodeResources {
     pub(super) processes: BTreeMap<usize, BTreeMap<&'static str, Box<dyn Any + Send>>>,
     /// The functions that wait until the messages of a link are delivered, or the calls of a service have ended.
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
+    /// The functions that wait until each receiver of a link's queued messages has been connected.
+    pub(super) contacts: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
     /// The cores of the embedded models, in the order of the plan.
@@ -105,10 +108,22 @@ impl NodeCore {
         resources.channels.as_ref().ok_or_else(|| self.ended())?;
         let path = self.data().join(format!("{}.wal", self.spec().name));
         let opened = host::disk().create_directory(self.data());
+        self.warn_of_foreign_logs();
         let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::from(error).about(format!("cannot open {}", path.display())))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         Ok(resources.wal.insert(wal).clone())
+    }
+
+    /// Warns if the data directory holds the log of a node that the cluster does not have.
+    fn warn_of_foreign_logs(&self) {
+        for file in host::disk().names(self.data()).unwrap_or_default() {
+            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else { continue };
+            if self.cluster.nodes.iter().all(|node| node.name != owner) {
+                let directory = self.data().display();
+                tracing::warn!("no node reads {directory}/{owner}.wal: a renamed node starts from its initial values");
+            }
+        }
     }
 
     /// Returns the node's value `name`, which the first call creates with `make`.
@@ -211,11 +226,16 @@ impl NodeCore {
     }
 
     fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
-        let mailboxes = mailboxes.clone();
-        self.resources.lock().drains.push(Box::new(move || {
+        let wait = |goal| {
             let mailboxes = mailboxes.clone();
-            Box::pin(async move { mailboxes.flushed().await })
-        }));
+            Box::new(move || {
+                let mailboxes = mailboxes.clone();
+                Box::pin(async move { mailboxes.reach(goal).await }) as Boxed<()>
+            })
+        };
+        let mut resources = self.resources.lock();
+        resources.drains.push(wait(Goal::Empty));
+        resources.contacts.push(wait(Goal::Connected));
     }
 
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.

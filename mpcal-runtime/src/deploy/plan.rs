@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 
+use super::aliasing::Alias;
 use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
@@ -18,6 +19,8 @@ pub(super) struct Plan {
     pub(super) processes: Vec<PlannedProcess>,
     /// The uses of each plain or in-memory variable, and the reads of each link.
     pub(super) claims: BTreeMap<&'static str, Vec<Claim>>,
+    /// The parameters to which each variable is passed.
+    pub(super) aliases: BTreeMap<&'static str, Vec<Alias>>,
     /// The variables that are stored as one value even where a process uses only fixed entries.
     pub(super) undivided: BTreeSet<&'static str>,
     /// For each link's variable, the process that receives at each index.

@@ -88,6 +88,23 @@ impl Tasks {
         ended
     }
 
+    /// Waits until every receiver of a queued message has been connected, because it may not have started yet.
+    async fn wait_for_absent_peers(&mut self, signal: impl Future<Output = ()>) {
+        let limit = self.core.cluster.settings.drain;
+        let notice = async {
+            host::sleep(limit).await;
+            tracing::warn!("all processes have terminated, but some messages wait for a peer that has not started");
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            _ = join_all(self.core.contacts()) => {}
+            () = self.core.stop.stopped() => {}
+            () = signal => {}
+            () = notice => {}
+        }
+    }
+
     /// Waits until the node's messages are delivered and its calls have ended, or the time limit has passed.
     async fn drain(&mut self) {
         let limit = self.core.cluster.settings.drain;
@@ -110,8 +127,12 @@ impl Tasks {
     }
 
     async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
-        let outcome = self.join_until(signal).await;
+        let mut signal = pin!(signal);
+        let outcome = self.join_until(&mut signal).await;
         if outcome.is_ok() {
+            if !self.is_interrupted {
+                self.wait_for_absent_peers(signal).await;
+            }
             self.drain().await;
         }
         self.close(outcome).await

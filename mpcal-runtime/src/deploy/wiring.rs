@@ -20,6 +20,7 @@ pub use self::locals::DurableLocals;
 pub(super) use self::standard::Port;
 pub(super) use self::standard::{service_factory, Console, ServiceFactory};
 pub use self::variables::Variable;
+use super::aliasing::{Alias, Provider};
 use super::cluster::ResourceSettings;
 use super::error::{list, BoxError, Error, Result};
 use super::node::{NodeCore, Target, FINAL_STATE};
@@ -202,8 +203,15 @@ impl<'a> ProcessWiring<'_, 'a> {
     /// Starts to describe the `ref` parameter `name`.
     pub fn parameter<I, R, W>(&mut self, name: &'static str) -> Parameter<'_, 'a, I, R, W> {
         let target = Target { process: self.position, parameter: name, binding: name, variable: None, is_joint: false };
-        let usage =
-            Usage { target, name: self.name, id: self.id.clone(), keys: None, domain: Vec::new(), is_written: false };
+        let usage = Usage {
+            target,
+            name: self.name,
+            id: self.id.clone(),
+            keys: None,
+            domain: Vec::new(),
+            provider: Provider::Standard,
+            is_written: false,
+        };
         Parameter { node: self.node, usage, types: PhantomData }
     }
 
@@ -253,6 +261,8 @@ struct Usage {
     keys: Option<Vec<Value>>,
     /// The domain of the variable's initial value, if the resource depends on it.
     domain: Vec<Value>,
+    /// The source of the default resource.
+    provider: Provider,
     is_written: bool,
 }
 
@@ -280,6 +290,20 @@ impl Usage {
             Some(keys) => claims.extend(keys.iter().cloned().map(Some).map(claim)),
             None => claims.push(claim(None)),
         }
+    }
+
+    /// Records where the parameter's resource comes from.
+    fn alias(&self, plan: &mut Plan, provider: Provider) {
+        let Target { parameter, binding, variable: Some(variable), .. } = self.target else { return };
+        let (process, keys, is_written) = (self.name, self.keys.clone(), self.is_written);
+        plan.aliases.entry(variable).or_default().push(Alias {
+            process,
+            parameter,
+            binding,
+            provider,
+            keys,
+            is_written,
+        });
     }
 
     /// Records that the cluster may give these `settings` for the resource.
@@ -372,10 +396,11 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Binds a parameter whose mapping macro has no standard resource. `in_memory` runs the macro itself.
     pub fn custom(
-        self,
+        mut self,
         mapping: &'static str,
         in_memory: Option<impl MappingMacro<Index = I, Read = R, Write = W>>,
     ) -> Result<Erased<I, R, W>> {
+        self.usage.provider = Provider::Variable;
         let bindings = self.node.bindings;
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.require(plan, bindings, mapping, "bind");
@@ -396,10 +421,12 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         let binder = node.bindings.binders.get(usage.target.binding);
         let opened = match (&mut node.mode, binder) {
             (Mode::Survey(plan), None) => {
+                usage.alias(plan, usage.provider);
                 survey(&usage, plan);
                 Ok(Erased::new(Unopened::default()))
             }
             (Mode::Survey(plan), Some(_)) => {
+                usage.alias(plan, Provider::Program);
                 usage.configurable(plan, ResourceSettings::ALL);
                 plan.members.entry(usage.target.channel()).or_default().insert(usage.target.process);
                 Ok(Erased::new(Unopened::default()))

@@ -137,7 +137,7 @@ impl Emitter<'_> {
         };
         let (mut types, mut methods) = (last.taken.clone(), NameSet::of(&[&["serve_process"]]));
         let name = ident(&types.take("Deployment", "Builder"));
-        let processes = self.model.processes.iter().enumerate().filter(|(_, process)| self.is_instance(process));
+        let processes = self.model.processes.iter().enumerate().filter(|(_, process)| self.model.is_instance(process));
         let mut instances: Vec<_> = processes.map(|(n, p)| self.instance(n, p, &mut types, &mut methods)).collect();
         self.name_bindings(&mut instances);
 
@@ -172,14 +172,6 @@ impl Emitter<'_> {
                 }
             }
         }
-    }
-
-    /// Returns `false` for a plain process, whose implicit archetype has the place of the process's name.
-    fn is_instance(&self, process: &Process) -> bool {
-        let archetype = &self.model.archetypes[process.archetype.index()];
-        let is_inside = process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
-        let is_plain = archetype.name == process.name && is_inside;
-        !matches!(process.selves, Initial::None) && !is_plain
     }
 
     fn instance<'m>(
@@ -461,7 +453,12 @@ impl Emitter<'_> {
                 let archetype = &self.model.archetypes[process.archetype.index()];
                 let plain = instance.slots.iter().filter(|other| other.mapping.is_none());
                 let mut variables = archetype.locals.iter().copied().chain(plain.filter_map(|other| other.global));
-                let is_durable = archetype.is_durable || variables.any(|id| self.model.variable(id).is_durable);
+                // So may a consumed durable message. The model also keeps a call across `restart()`.
+                let survives =
+                    |other: &Slot<'_>| matches!(other.standard, Some(Standard::DurableLink | Standard::Crash));
+                let is_durable = archetype.is_durable
+                    || variables.any(|id| self.model.variable(id).is_durable)
+                    || instance.slots.iter().any(survives);
                 let in_memory = in_memory();
                 quote!(call(#is_durable, #in_memory))
             }

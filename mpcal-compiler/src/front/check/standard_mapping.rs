@@ -6,6 +6,7 @@
 //! An initial value is judged by its syntax. One that is not a literal or a constructor is accepted.
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::standard::{requirements, Contents, Requirements};
 use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro, Model, Standard, VariableId, VariableKind};
@@ -156,8 +157,22 @@ fn may_fit(model: &Model, e: &Expr, depth: usize, leaf: Contents) -> bool {
         ExprKind::Record(fields) => depth > 0 && fields.iter().all(|(_, item)| may_fit(model, item, depth - 1, leaf)),
         ExprKind::Function(bindings, _) if bindings.iter().any(|b| is_empty_set(&b.set)) => is_leaf(Contents::Empty),
         ExprKind::Function(_, body) => depth > 0 && may_fit(model, body, depth - 1, leaf),
+        ExprKind::If(_, then, otherwise) => [then, otherwise].iter().all(|arm| may_fit(model, arm, depth, leaf)),
+        ExprKind::Case(arms, other) => {
+            arms.iter().map(|(_, arm)| arm).chain(other.as_deref()).all(|arm| may_fit(model, arm, depth, leaf))
+        }
+        ExprKind::Builtin(operator, operands) if operator.id == Op::Merge => {
+            operands.iter().all(|operand| may_fit(model, operand, depth, leaf) || is_empty_tuple(operand))
+        }
+        ExprKind::Builtin(operator, operands) if operator.id == Op::Single => {
+            depth > 0 && may_fit(model, &operands[1], depth - 1, leaf)
+        }
         _ => true,
     }
+}
+
+fn is_empty_tuple(e: &Expr) -> bool {
+    matches!(&e.kind, ExprKind::Tuple(items) if items.is_empty())
 }
 
 fn is_empty_set(e: &Expr) -> bool {

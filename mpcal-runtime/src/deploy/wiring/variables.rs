@@ -12,6 +12,7 @@ use mpcal_values::operators::{value_at, value_index_mut};
 use super::adapters::{adapt, convert};
 use super::{Erased, Parameter, Start, Usage};
 use crate::base::error::StepResult;
+use crate::deploy::aliasing::Provider;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
@@ -208,10 +209,11 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Binds a variable in one cell, which the process accesses through the result of `view`.
     fn whole_with<C: Store>(
-        self,
+        mut self,
         initial: &Shared<C::Stored>,
         view: impl FnOnce(C) -> Erased<I, R, W>,
     ) -> Result<Erased<I, R, W>> {
+        self.usage.provider = Provider::Variable;
         let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
             let cell = C::open(core, &usage.storage_name(), None, initial)?;
@@ -221,7 +223,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     }
 
     /// Binds a variable with indices to cells of the type `E` for its entries, or to one cell of the type `C`.
-    fn indexed<E: Store, C: Store>(self, initial: &Shared<C::Stored>, arity: usize) -> Result<Erased<I, R, W>> {
+    fn indexed<E: Store, C: Store>(mut self, initial: &Shared<C::Stored>, arity: usize) -> Result<Erased<I, R, W>> {
+        self.usage.provider = Provider::Variable;
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
         };

@@ -98,6 +98,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::outbox::Goal;
 use self::routes::{Routes, Tasks};
 use super::peers::Peers;
 use super::secret::Secret;
@@ -372,7 +373,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// # Cancel safety
     /// This method is cancel safe. Wrap it in a timeout, because a dead receiver never acknowledges.
     pub async fn flushed(&self) {
-        self.inner.routes.flushed().await;
+        self.reach(Goal::Empty).await;
+    }
+
+    /// Waits until every outbox has reached `goal`.
+    pub(crate) async fn reach(&self, goal: Goal) {
+        self.inner.routes.reach(goal).await;
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This

@@ -55,6 +55,7 @@ mod program {
     use tokio::process::{Child, ChildStderr, ChildStdout, Command};
     use tokio::time::timeout;
 
+    use crate::network::tls::Authority;
     use crate::wiring::{locks, LIMIT};
 
     const PROGRAM: &str = env!("CARGO_BIN_EXE_locks");
@@ -129,6 +130,42 @@ mod program {
         line_with(&mut program.log, r#"expected "acquire" or "release", found 7"#).await?;
         program.signal("-INT").await?;
         assert!(program.child.wait().await?.success());
+        Ok(())
+    }
+
+    #[tokio::test]
+    async fn nodes_talk_only_with_the_same_secret_and_authority() -> Result<()> {
+        let [server, first, second, third] = [free_address()?, free_address()?, free_address()?, free_address()?];
+        let text = format!(
+            "node = [
+               {{ name = 'server', address = 'localhost:{}', processes = ['server'] }},
+               {{ name = 'member', address = '{first}', processes = [1] }},
+               {{ name = 'second', address = '{second}', processes = [2] }},
+               {{ name = 'third', address = '{third}', processes = [3] }},
+             ]
+             constants.NumClients = 3
+             mailboxes.secret_file = 'secret'
+             mailboxes.tls = {{ authority = 'ca.pem', certificate = 'node.pem', key = 'node.key', name = 'cluster' }}",
+            server.port()
+        );
+        let start = async |name: &str, secret: &str, authority: &Authority| {
+            let directory = tempfile::tempdir()?;
+            authority.issue(&directory, |_| {});
+            std::fs::write(directory.path().join("secret"), secret.repeat(32))?;
+            std::fs::write(directory.path().join("cluster.toml"), &text)?;
+            anyhow::Ok((Program::node(&directory.path().join("cluster.toml"), name).await?, directory))
+        };
+        let (ours, theirs) = (Authority::new(), Authority::new());
+        let _server = start("server", "a", &ours).await?;
+        for (name, secret, authority, reason) in
+            [("second", "b", &ours, "secret"), ("third", "a", &theirs, "certificate")]
+        {
+            let (mut refused, _directory) = start(name, secret, authority).await?;
+            refused.send("\"acquire\"").await?;
+            while !line_with(&mut refused.log, "failed").await?.contains(reason) {}
+        }
+        // The lock is still free.
+        assert_eq!(start("member", "a", &ours).await?.0.ask("\"acquire\"").await?, "\"granted\"");
         Ok(())
     }
 

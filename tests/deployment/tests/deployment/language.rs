@@ -5,7 +5,7 @@ use std::path::Path;
 use mpcal_build::Config;
 use mpcal_check::{checker, Interpreted, SearchOptions};
 
-mod budgets {
+pub(crate) mod budgets {
     include!(concat!(env!("OUT_DIR"), "/budgets.rs"));
 }
 

@@ -4,7 +4,7 @@ mod channels;
 mod local;
 mod names;
 mod peers;
-mod tls;
+pub(crate) mod tls;
 
 use std::future::{pending, Future};
 use std::process::Command;

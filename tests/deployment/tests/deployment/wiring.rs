@@ -1,22 +1,25 @@
 //! Generated nodes: default resources, the program's own bindings, placement, restarts and the simulator.
 
+use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{ensure, Result};
-use mpcal_check::simulation::{self, Faults};
+use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::deploy::{Cluster, NodeSpec, Variable};
-use mpcal_runtime::resource::{Durable, Shared};
+use mpcal_runtime::resource::{Delivery, Durable, Mailboxes, Shared};
+use mpcal_runtime::standard::LossyLink;
 use mpcal_runtime::value::{Atom, Function, Seq, Set};
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{host, MappingMacro};
+use mpcal_runtime::{host, MappingMacro, Section, StepResult};
 use tokio::time::timeout;
 
 use self::locks::RequestsKind::{Acquire, Release};
 use self::locks::{ClientHandle, Phase, RequestsKind, ServerHandle};
 use self::survey::{CollectorHandle, Gauge, SensorHandle, WatcherHandle};
+use crate::language::budgets;
 
 pub(crate) mod locks {
     mpcal_runtime::include_model!("locks");
@@ -274,4 +277,43 @@ async fn an_embedded_model_shares_the_nodes_but_not_the_state() -> Result<()> {
     let error = locks::deployment().embed(|_| survey()).loopback(0).unwrap_err().to_string();
     assert!(error.starts_with("the model `Survey`: `sensor(north)` has no node"), "{error}");
     Ok(())
+}
+
+/// Reliable mailboxes in the place of a lossy link, which may deliver every message.
+struct Lossless(Mailboxes<i64, i64>);
+
+impl LossyLink for Lossless {}
+
+impl budgets::Sensor for Shared<i64> {}
+
+impl MappingMacro for Lossless {
+    type Index = i64;
+    type Read = i64;
+    type Write = i64;
+
+    fn read(&mut self, section: &mut Section, index: &i64) -> StepResult<i64> {
+        self.0.read(section, index)
+    }
+
+    fn write(&mut self, section: &mut Section, index: &i64, message: i64) -> StepResult<()> {
+        self.0.write(section, index, message)
+    }
+}
+
+#[test]
+fn a_node_that_has_terminated_waits_for_a_peer_that_starts_late() {
+    let deployment = budgets::deployment().bind_sensor(|_| Ok(Shared::new(7_i64)));
+    let deployment = deployment.bind_net(|process| Ok(Lossless(process.mailboxes(Delivery::Reliable)?)));
+    let run = Simulation::new(1).faults(Faults::none()).run(|_| async move {
+        let cluster = deployment.loopback(7000)?;
+        let mut sender = deployment.start(&cluster, "sender").await?;
+        let finished = async move { sender.run_until(pending()).await };
+        let late = async {
+            host::sleep(4 * cluster.settings.drain).await;
+            deployment.start(&cluster, "collector").await
+        };
+        let (_, collector) = tokio::try_join!(finished, late)?;
+        wait_for(collector.process::<budgets::CollectorHandle>(2)?.total()?, 14).await
+    });
+    assert_eq!(run.outcome, Ok(()));
 }

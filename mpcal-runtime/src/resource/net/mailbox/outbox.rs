@@ -4,7 +4,7 @@
 //! the outbox keeps each message for retransmission until it is acknowledged.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -54,6 +54,14 @@ impl Peer {
     }
 }
 
+/// The state of an outbox that a stopping node waits for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Goal {
+    /// The outbox is empty, or its receiver has been connected at least once.
+    Connected,
+    Empty,
+}
+
 /// The queue of outgoing messages for one remote mailbox.
 pub(super) struct Outbox {
     core: Arc<CellHeader>,
@@ -70,7 +78,9 @@ pub(super) struct Outbox {
     /// The notifier that wakes the connection to the receiving node when this outbox has messages to send, and the
     /// index of this outbox in that node's `Peer::outboxes`. Both change if the mailbox gets another address.
     notify: Mutex<(Arc<MailboxNotify>, u32)>,
-    /// The tasks that wait for the outbox to become empty.
+    /// `true` if a connection to the receiver has ever been established.
+    has_connected: AtomicBool,
+    /// The tasks that wait for the outbox to become empty, or for its first connection.
     empty: Waiters,
     /// The gauge that reports the number of queued messages.
     length: Gauge,
@@ -186,6 +196,7 @@ impl Outbox {
             name,
             delivery: config.delivery,
             notify: Mutex::new((notify.clone(), position)),
+            has_connected: AtomicBool::new(false),
             empty: Waiters::default(),
             store,
         }
@@ -286,6 +297,8 @@ impl Outbox {
     pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize) {
         let most = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
         self.max_message.store(most, Ordering::Relaxed);
+        self.has_connected.store(true, Ordering::SeqCst);
+        self.empty.wake();
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));
         let mut queue = self.queue.lock();
@@ -420,9 +433,10 @@ impl Outbox {
         }
     }
 
-    /// Waits until the outbox is empty.
-    pub(super) async fn flushed(&self) {
-        self.empty.until(|| self.is_empty().then_some(())).await;
+    /// Waits until the outbox has reached `goal`.
+    pub(super) async fn reach(&self, goal: Goal) {
+        let is_connected = || goal == Goal::Connected && self.has_connected.load(Ordering::SeqCst);
+        self.empty.until(|| (self.is_empty() || is_connected()).then_some(())).await;
     }
 
     /// Makes this outbox the one at `position` in the list of the peer that `notify` belongs to.

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use super::endpoint::Endpoint;
 use super::link::Link;
 use super::notify::MailboxNotify;
-use super::outbox::{Outbox, Peer};
+use super::outbox::{Goal, Outbox, Peer};
 use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox};
 use super::{wire, Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
@@ -104,14 +104,14 @@ impl<K: Data> Routes<K> {
         outbox.post(message, marks)
     }
 
-    /// Waits until every outbox is empty or has left the address book.
-    pub(super) async fn flushed(&self) {
+    /// Waits until every outbox has reached `goal` or has left the address book.
+    pub(super) async fn reach(&self, goal: Goal) {
         let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
         let outboxes: Vec<_> = self.table.read().iter().filter_map(entry).collect();
         for (index, outbox) in outboxes {
             tokio::select! {
                 biased;
-                () = outbox.flushed() => {}
+                () = outbox.reach(goal) => {}
                 () = self.peers.removed(&index) => {}
             }
         }

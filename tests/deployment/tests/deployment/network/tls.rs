@@ -11,17 +11,17 @@ use super::*;
 
 const TWO: &str = "10.0.0.2:7000";
 
-struct Authority(String, Issuer<'static, KeyPair>);
+pub(crate) struct Authority(String, Issuer<'static, KeyPair>);
 
 impl Authority {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         Self(parameters.self_signed(&key).unwrap().pem(), Issuer::new(parameters, key))
     }
 
     /// Writes this authority's certificate to `directory`, and a new certificate and key for the name `cluster`.
-    fn issue(&self, directory: &TempDir, edit: impl FnOnce(&mut CertificateParams)) {
+    pub(crate) fn issue(&self, directory: &TempDir, edit: impl FnOnce(&mut CertificateParams)) {
         let (mut parameters, key) =
             (CertificateParams::new(["cluster".to_owned()]).unwrap(), KeyPair::generate().unwrap());
         edit(&mut parameters);
