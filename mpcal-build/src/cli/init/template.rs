@@ -44,7 +44,7 @@ impl Template {
             ("Cargo.toml".to_owned(), self.manifest(name, origin)),
             (self.model(), model.to_owned()),
             (format!("{}.cfg", self.stem()), configuration.to_owned()),
-            ("build.rs".to_owned(), format!("fn main() {{\n    mpcal_build::build(\"{}\");\n}}\n", self.model())),
+            ("build.rs".to_owned(), format!(include_str!("build.rs.txt"), self.model())),
             ("src/main.rs".to_owned(), main.to_owned()),
             (".gitignore".to_owned(), "target\nstates\n".to_owned()),
         ];
