@@ -182,10 +182,12 @@ fn compile_random() {
     println!("cargo::rerun-if-changed=src/generate.rs");
     println!("cargo::rerun-if-changed=src/plain.rs");
     println!("cargo::rerun-if-env-changed=RANDOM_COMPILED_FROM");
-    let first = std::env::var("RANDOM_COMPILED_FROM").ok().and_then(|n| n.parse().ok()).unwrap_or(0);
+    println!("cargo::rerun-if-env-changed=RANDOM_COMPILED_COUNT");
+    let number = |name| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
+    let first = number("RANDOM_COMPILED_FROM").unwrap_or(0);
     let (mut modules, mut calls) = (String::new(), String::new());
     let (random_count, plain_count) = if is_nightly() { (RANDOM, PLAIN) } else { (2, 2) };
-    for seed in (1..=random_count).map(|n| generate::LIVE + first + n) {
+    for seed in (1..=number("RANDOM_COMPILED_COUNT").unwrap_or(random_count)).map(|n| generate::LIVE + first + n) {
         let text = format!("&generate::model(\"random\", {seed})");
         let number = seed - generate::LIVE;
         for mode in CompileMode::of(seed, CompileMode::Untyped) {

@@ -71,10 +71,11 @@ pub fn model(name: &str, seed: u64) -> String {
 #[must_use]
 pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, RandomSource) {
     let live = seed > LIVE;
-    let mut cx = Generator { live, numbers, names: 0, bound: Vec::new(), in_procedure: false };
+    let mut cx = Generator { live, numbers, names: 0, bound: Vec::new(), macros: 0, place: Place::Archetype };
     let long = seed % 2 == 1;
     let mut text = format!("---- MODULE {name} ----\nEXTENDS Integers, Sequences, TLC\n(*\n--mpcal {name} {{\n");
     text.push_str(MACROS);
+    text.push_str(&cx.macros());
     text.push_str(&cx.procedure());
     let _ = write!(text, "  archetype A(ref x, ref box[_], ref link)\n  variables k = 0, m = 1{TYPED};\n  {{\n");
     let labels = if long { 2 } else { 3 };
@@ -88,7 +89,7 @@ pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, Random
             // Count the passes through `l0`. This bounds the `goto l0` loop and keeps the state space finite.
             text.push_str("      k := k + 1;\n");
         } else if cx.numbers.below(3) == 0 {
-            text.push_str("      if (k < 2) { goto l0; };\n");
+            text.push_str(cx.numbers.one_of(&["      if (k < 2) { goto l0; };\n", "      repeatIf(k < 2);\n"]));
         } else if cx.numbers.below(3) == 0 {
             let _ = writeln!(text, "      call p({}, ref x);", cx.int(1));
             let _ = writeln!(text, "    after{n}:\n      m := (m + 1) % 3;");
@@ -118,6 +119,8 @@ const TYPED: &str =
     sort = IF self = 1 THEN \"int\" ELSE \"rec\"";
 
 const MACROS: &str = "  macro bump(place, by) { place := (place + by) % 4; }
+  macro repeatIf(test) { if (test) { goto l0; }; }
+  macro take(message, by) { bump(m, message.n); m := (m + by) % 3; }
   mapping macro Plain { read { yield $variable; } write { yield $value; } }
   mapping macro Lossy {
     read { either { yield $variable; } or { yield 0; }; }
@@ -149,12 +152,56 @@ struct Generator {
     names: usize,
     /// The names that enclosing `with` statements bind. All are integers.
     bound: Vec<String>,
-    in_procedure: bool,
+    /// The number of random macros that have been defined.
+    macros: usize,
+    place: Place,
 }
 
+/// The kind of code being generated, which determines the names in scope.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Archetype,
+    Procedure,
+    /// A macro that mentions only its parameters, so that a procedure can use it too.
+    ClosedMacro,
+}
+
+/// The number of random macros that mention only their parameters. One more uses the archetype's variables.
+const CLOSED_MACROS: usize = 2;
+
 impl Generator {
+    /// Generates the random macros. Each has a variable and two integers as parameters, and may use the earlier ones.
+    fn macros(&mut self) -> String {
+        let mut text = String::new();
+        self.bound = vec!["u".to_owned(), "v".to_owned()];
+        for n in 0..=CLOSED_MACROS {
+            self.place = if n < CLOSED_MACROS { Place::ClosedMacro } else { Place::Archetype };
+            let _ = writeln!(text, "  \\* Random macro {n}.\n  macro step{n}(place, u, v) {{");
+            self.block(1, 2, &mut text);
+            text.push_str("  }\n");
+            self.macros += 1;
+        }
+        self.bound.clear();
+        text
+    }
+
+    /// Generates a call of a macro that has been defined.
+    fn macro_call(&mut self) -> String {
+        let count = if self.in_archetype() { self.macros } else { self.macros.min(CLOSED_MACROS) };
+        let (n, targets) = (self.numbers.below(count), self.targets());
+        let (target, u, v) = (self.numbers.one_of(targets), self.int(0), self.int(1));
+        if self.in_archetype() && self.numbers.below(4) == 0 {
+            return format!("if (note.kind = \"num\") {{ take(note, {v}); step0({target}, note.n, {u}); }};");
+        }
+        format!("step{n}({target}, {u}, {v});")
+    }
+
+    fn in_archetype(&self) -> bool {
+        self.place == Place::Archetype
+    }
+
     fn procedure(&mut self) -> String {
-        self.in_procedure = true;
+        self.place = Place::Procedure;
         let mut text = "  procedure p(n, ref out)\n  variables t = 2;\n  {\n    enter:\n".to_owned();
         for _ in 0..2 {
             self.statement(1, 3, &mut text);
@@ -162,21 +209,25 @@ impl Generator {
         text.push_str("    leave:\n");
         self.statement(1, 3, &mut text);
         text.push_str("      return;\n  }\n");
-        self.in_procedure = false;
+        self.place = Place::Archetype;
         text
     }
 
     fn targets(&self) -> &'static [&'static str] {
-        if self.in_procedure {
-            &["n", "t", "out"]
-        } else {
-            &["x", "k", "m", "box[1]", "box[2]", "box[self]", "m"]
+        match self.place {
+            Place::Archetype => &["x", "k", "m", "box[1]", "box[2]", "box[self]", "m"],
+            Place::Procedure => &["n", "t", "out"],
+            Place::ClosedMacro => &["place"],
         }
     }
 
     /// Generates an integer expression.
     fn int(&mut self, depth: usize) -> String {
-        let leaves: &[&str] = if self.in_procedure { &["n", "t", "out", "self"] } else { &["x", "k", "m", "self"] };
+        let leaves: &[&str] = match self.place {
+            Place::Archetype => &["x", "k", "m", "self"],
+            Place::Procedure => &["n", "t", "out", "self"],
+            Place::ClosedMacro => &["place", "u", "v", "self"],
+        };
         match self.numbers.below(if depth == 0 { 3 } else { 9 }) {
             0 => self.numbers.below(3).to_string(),
             1 if !self.bound.is_empty() => {
@@ -188,8 +239,8 @@ impl Generator {
             5 => {
                 format!("(IF {} THEN {} ELSE {})", self.condition(depth - 1), self.int(depth - 1), self.int(depth - 1))
             }
-            6 if !self.in_procedure => format!("box[{}]", self.numbers.one_of(&["1", "2", "self"])),
-            7 if !self.in_procedure && self.numbers.below(2) == 0 => "link".to_owned(),
+            6 if self.in_archetype() => format!("box[{}]", self.numbers.one_of(&["1", "2", "self"])),
+            7 if self.in_archetype() && self.numbers.below(2) == 0 => "link".to_owned(),
             _ => format!("(({} * {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
         }
     }
@@ -200,7 +251,7 @@ impl Generator {
         let one = format!("({}) {op} ({})", self.int(depth), self.int(0));
         match self.numbers.below(8) {
             0 => format!("~({one})"),
-            2 if !self.in_procedure => self
+            2 if self.in_archetype() => self
                 .numbers
                 .one_of(&[
                     "mood = \"wild\"",
@@ -261,6 +312,9 @@ impl Generator {
     fn statement(&mut self, depth: usize, indent: usize, out: &mut String) {
         let pad = "  ".repeat(indent);
         match self.numbers.below(if depth == 0 { 5 } else { 10 }) {
+            2 if self.macros > 0 => {
+                let _ = writeln!(out, "{pad}{}", self.macro_call());
+            }
             0..=2 => {
                 let target = {
                     let all = self.targets();
@@ -269,7 +323,7 @@ impl Generator {
                 let value = self.int(2);
                 let _ = writeln!(out, "{pad}{target} := {value};");
             }
-            3 if !self.in_procedure => {
+            3 if self.in_archetype() => {
                 let (by, value) = (self.int(0), self.int(1));
                 let text = match self.numbers.below(8) {
                     0 => format!("bump(m, {by});"),
@@ -279,8 +333,12 @@ impl Generator {
                 };
                 let _ = writeln!(out, "{pad}{text}");
             }
-            3 | 4 if self.live => {
-                let own = if self.in_procedure { "t" } else { "m" };
+            n @ (3 | 4) if self.live || n == 3 && self.place == Place::ClosedMacro => {
+                let own = match self.place {
+                    Place::Archetype => "m",
+                    Place::Procedure => "t",
+                    Place::ClosedMacro => "place",
+                };
                 let _ = writeln!(out, "{pad}{own} := ({own} + 1) % 3;");
             }
             3 | 4 => {
