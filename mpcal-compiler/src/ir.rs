@@ -17,7 +17,6 @@ pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod opaque;
 pub(crate) mod origins;
-#[allow(dead_code)]
 pub(crate) mod regions;
 pub(crate) mod resolved;
 pub(crate) mod translated;

@@ -10,7 +10,6 @@
 pub(crate) mod ast;
 pub(crate) mod block;
 mod brackets;
-#[allow(dead_code)]
 pub(crate) mod comments;
 pub(crate) mod expand;
 mod expr;

@@ -2,6 +2,9 @@
 //!
 //! They are integration tests because unit tests would compile the whole compiler a second time.
 
+#[path = "compilation/readable_rust.rs"]
+mod readable_rust;
+
 use expect_test::{expect, Expect};
 use mpcal_compiler::names::Meaning;
 use mpcal_compiler::{Compilation, Options, Rules, Source};

@@ -21,17 +21,40 @@ use crate::{Error, StepResult};
 
 mod archetype;
 mod indexed;
+mod memo;
 mod own_variable;
 mod state_schema;
 
 pub use archetype::*;
 pub use indexed::Indexed;
+pub use memo::Memo;
 pub use own_variable::{OwnVariable, Variable};
 pub use state_schema::{state_schema, FrameSchema};
 
 /// Wraps a string literal in a `Value`, the type that can hold any TLA+ value.
 pub fn text(text: &'static str) -> Value {
     Value::Str(Str::literal(text))
+}
+
+/// Returns the error for a label of a procedure whose frame is not on top of the call stack.
+pub fn no_frame() -> Abort {
+    EvalError("the running procedure has no stack frame".to_owned()).into()
+}
+
+/// Evaluates `CHOOSE x \in set : \A y \in set : y <= x`.
+///
+/// # Errors
+/// Fails like any `CHOOSE` if the set is empty.
+pub fn greatest(set: &Set<i64>) -> Eval<i64> {
+    set.iter().max().map_or_else(|| least(set), |greatest| Ok(*greatest))
+}
+
+/// Evaluates `CHOOSE x \in set : \A y \in set : x <= y`.
+///
+/// # Errors
+/// Fails like any `CHOOSE` if the set is empty.
+pub fn least(set: &Set<i64>) -> Eval<i64> {
+    choose(set, |_| Ok(true))
 }
 
 /// Returns the identity of a node that runs the model with this hash and these constants.

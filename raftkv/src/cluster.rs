@@ -21,8 +21,7 @@ use crate::client::Client;
 use crate::etcd;
 use crate::gateway::{Gateway, GatewayContext};
 use crate::model::{
-    self, Inbox, InboxRead as Message, Post, Queued, ReplyRecord, Request, ServerParameters, Sometimes, Told, Wanted,
-    Wish, NOBODY,
+    self, Inbox, Message, Post, Queued, ReplyRecord, Request, ServerParameters, Sometimes, Told, Wanted, Wish, NOBODY,
 };
 use crate::network::{ClientAddresses, Network, Port};
 use crate::read_lease::{Promise, Promised};

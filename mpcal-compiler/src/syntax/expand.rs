@@ -13,7 +13,6 @@ use crate::syntax::ast::{
 
 /// A call of a macro, which expansion has replaced with the macro's body.
 #[derive(Clone, Debug)]
-#[allow(dead_code)]
 pub(crate) struct MacroUse {
     /// The name of the macro.
     pub(crate) name: Symbol,

@@ -245,6 +245,28 @@ const ROLES: &[Role] = &[
         },
     },
     Role {
+        name: "macro_and_its_parameter",
+        model: |names| {
+            let macros = each(names, "\n", |n, name| {
+                format!("macro {name}(kZ) {{ outZ := kZ; }} macro m{n}z({name}) {{ mZ := [mZ EXCEPT ![{name}] = @ + {name}]; outZ := {name}; }}")
+            });
+            let uses = each(names, "\n", |n, name| format!("l{n}z: {name}(outZ + 1); m{n}z(self);"));
+            let archetype = format!("archetype ServerZ(ref outZ) variables mZ = <<1>>; {{ {uses} }}");
+            model(
+                "",
+                &format!("{macros}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"),
+            )
+        },
+    },
+    Role {
+        name: "constant_set",
+        model: |names| {
+            let units = each(names, "\n", |n, name| format!("{name} == 0..{n}"));
+            let uses = each(names, "\n", |n, name| format!("l{n}z: with (kZ \\in {name}) {{ xZ := kZ; }};"));
+            model(&units, &format!("process (pZ = 1) variables xZ = 0; {{ {uses} }}"))
+        },
+    },
+    Role {
         name: "operator",
         model: |names| {
             let units = each(names, "\n", |_, name| format!("{name}(kZ) == kZ + Cardinality({{kZ}})"));

@@ -299,8 +299,12 @@ fn only_four_crates_are_optimized_for_tests() {
 fn generated_lock_service_is_short() {
     let text = fs::read_to_string(root().join("tests/snapshots/locksvc.rs")).unwrap();
     let (model, wiring) = text.split_once("pub fn deployment()").unwrap();
-    let counts = [model, wiring].map(|part| part.lines().count());
-    assert!(counts[0] <= 460 && counts[1] <= 195, "the model and its deployment have {counts:?} lines");
+    let (model, environment) = model.split_once("pub mod in_memory").unwrap();
+    let counts = [model, environment, wiring].map(|part| part.lines().count());
+    assert!(
+        counts[0] <= 375 && counts[1] <= 160 && counts[2] <= 195,
+        "the model, its environment and its deployment have {counts:?} lines"
+    );
 }
 
 /// A snapshot that is blessed on one machine must match on any other.

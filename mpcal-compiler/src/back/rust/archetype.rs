@@ -7,18 +7,22 @@ use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
 use super::code::Scope;
+use super::docs::QUOTED;
 use super::expression::{mentions, rust};
+use super::methods::Members;
 use super::name_allocator::LabelNames;
 use super::names::ident;
+use super::outline::Function;
 use super::parameters::Parameters;
 use super::procedure::ProcedureInstance;
+use super::quotation::quotations;
 use super::Emitter;
 use crate::ir::normal::{Block, End, Section, Step};
 use crate::ir::resolved::{ArchetypeId, ExprKind, Initial, MappingMacro, MappingMacroId, VariableId};
 use crate::ir::types::Type;
 use crate::syntax::ast::SeamEnd;
 
-impl Emitter<'_> {
+impl<'m> Emitter<'m> {
     /// Generates the marker trait of a mapping macro. A resource implements the trait to declare that it behaves like
     /// the macro. The runtime declares the traits of the standard macros, and an expansion has no trait of its own.
     pub(super) fn marker(&self, id: MappingMacroId, m: &MappingMacro) -> TokenStream {
@@ -35,12 +39,13 @@ impl Emitter<'_> {
             return self.seam_marker(&name, m, seam);
         }
         let origin = self.origin(&format!("Mapping macro `{}`", m.name), m.span);
-        let doc = format!("{origin}. Implement this marker trait only for resources that behave like the macro.");
+        let origin = format!("{origin}. Implement this marker trait only for resources that behave like the macro.");
+        let doc = self.documented(origin, m.span);
         let message = format!("`{{Self}}` is not declared to implement the mapping macro `{}`", m.name);
         let label = format!("the parameter is mapped via `{}`", m.name);
         let note = format!("if the resource behaves like the macro, declare that with `impl {name} for …`");
         quote! {
-            #[doc = #doc]
+            #doc
             #[diagnostic::on_unimplemented(message = #message, label = #label, note = #note)]
             pub trait #name: rt::MappingMacro {}
         }
@@ -124,20 +129,21 @@ impl Emitter<'_> {
         let archetype = &self.model.archetypes[n];
         let names = &self.names.archetypes[n];
         let (name, module) = (ident(&names.name), ident(&names.module));
-        let doc = self.origin(&format!("Archetype `{}`", archetype.name), archetype.span);
+        let doc =
+            self.documented(self.origin(&format!("Archetype `{}`", archetype.name), archetype.span), archetype.span);
         let mut label_names = LabelNames::new();
-        let scope = self.scope_of_sections(n, &mut label_names);
-        let sections = self.sections(n, &scope, &mut label_names);
+        let members = Rc::new(Members::default());
+        let scope = Scope { members: Some(members.clone()), ..self.scope_of_sections(n, &mut label_names) };
+        let sections = self.sections(n, &scope, label_names);
+        let (methods, (sets, set_values)) = (members.definitions(), self.set_fields(&members));
         let (labels, bodies) = (label_enum(&sections), sections.iter().map(|s| &s.body));
         let macro_call = self.archetype_macro_call(n, &scope, &sections);
-        let constants = sections
-            .iter()
-            .any(EmittedSection::mentions_constants)
+        let constants = (bodies.clone().chain(&methods).any(|body| mentions(body, "constants")))
             .then(|| quote!(constants: ::std::sync::Arc<Constants>,));
         let state = self.state(n, !scope.instances.is_empty());
         let frames = self.frames(&scope.instances);
         let parameters = self.parameters(ArchetypeId(n as u32));
-        let new = self.constructor(n, &parameters, &scope, constants.is_some());
+        let new = self.constructor(n, &parameters, &scope, constants.is_some(), &set_values);
         let builder = self.builder(ArchetypeId(n as u32));
         let self_rust = self.rust_type(&self.types.selves[n]);
         let Parameters { definition, fields: resources, .. } = &parameters;
@@ -150,10 +156,11 @@ impl Emitter<'_> {
                 #state
                 #frames
 
-                #[doc = #doc]
+                #doc
                 pub struct #name {
                     id: #self_rust,
                     #constants
+                    #(#sets,)*
                     state: State,
                     #(#resources,)*
                 }
@@ -163,6 +170,7 @@ impl Emitter<'_> {
                 impl #name {
                     #new
                     #(#bodies)*
+                    #(#methods)*
                 }
 
                 #macro_call
@@ -188,42 +196,49 @@ impl Emitter<'_> {
     }
 
     /// Generates the critical sections of archetype `n`, followed by those of each procedure instance that it can call.
-    fn sections(&self, n: usize, scope: &Scope, names: &mut LabelNames) -> Vec<EmittedSection> {
-        let mut all = Vec::new();
-        let mut add = |sections: &[Section], prologue: TokenStream, scope: &Scope| {
-            for (n, section) in sections.iter().enumerate() {
-                all.push(self.section(section, sections.get(n + 1), &prologue, scope, names));
-            }
-        };
-        add(&self.normal.archetypes[n].sections, quote!(), scope);
+    fn sections(&self, n: usize, scope: &Scope, mut names: LabelNames) -> Vec<EmittedSection> {
+        let quoted = |body| quotations(self.source.model(), body);
+        let mut bodies = vec![(&self.normal.archetypes[n], quoted(&self.model.archetypes[n].body), scope.clone())];
         for instance in scope.instances.iter() {
-            let sections = &self.normal.procedures[instance.procedure.index()].sections;
-            add(sections, self.open_frame(instance), &self.instance_scope(instance, scope));
+            let (id, scope) = (instance.procedure.index(), self.instance_scope(instance, scope));
+            bodies.push((&self.normal.procedures[id], quoted(&self.model.procedures[id].body), scope));
         }
-        all
+        let mut all = Vec::new();
+        for (body, quoted, scope) in &bodies {
+            let named = |s: &'m Section| (s, quoted.get(&s.span), names.function(&scope.labels[&s.label]), scope);
+            all.extend(body.sections.iter().map(named));
+        }
+        // The sections have the first choice of method names.
+        if let Some(members) = &scope.members {
+            members.reserved.replace(names.into_reserved());
+        }
+        all.into_iter().map(|(s, quoted, function, scope)| self.section(s, quoted, function, scope)).collect()
     }
 
-    /// Generates the method for one critical section.
+    /// Generates the method `function` for one critical section.
     ///
-    /// The method's comment quotes the section's source text. `next` is the following section in the source, and marks
-    /// the end of that quotation. `prologue` is code to insert at the start of the method.
+    /// The method's comment has the `quoted` source. Without that, the model's comments go between the statements.
     fn section(
         &self,
         section: &Section,
-        next: Option<&Section>,
-        prologue: &TokenStream,
+        quoted: Option<&Vec<String>>,
+        function: Ident,
         scope: &Scope,
-        names: &mut LabelNames,
     ) -> EmittedSection {
         let label = scope.labels[&section.label].clone();
-        let (function, quoted) = (names.function(&label), self.section_doc(section, next));
-        let mut scope = scope.clone();
+        let origin = self.origin(&format!("`{}`", section.label), section.span);
+        let doc = self.documented(origin.clone(), section.span);
+        let mut scope = Scope { entered: self.calls_around_loop(section), ..scope.clone() };
+        let facts = self.function_facts(function.to_string().trim_start_matches("r#"), &section.block, &scope);
+        scope.function = Rc::new(Function { has_comments: quoted.is_none(), ..facts });
+        let quoted = quoted.into_iter().flatten().map(|line| format!("{QUOTED}{line}").trim_end().to_owned());
         let bindings = self.bind_assigned(section, &mut scope);
-        let body = self.block(&section.block, &scope);
+        let (prologue, body) = (&scope.open_frame, self.block(&section.block, &scope));
         EmittedSection {
-            doc: self.origin(&format!("`{}`", section.label), section.span),
+            doc: origin,
             text: section.label.to_string(),
             body: quote! {
+                #doc
                 #(#[doc = #quoted])*
                 fn #function(&mut self, section: &mut rt::Section) -> rt::Step<Label> { #prologue #bindings #body }
             },
@@ -253,7 +268,7 @@ impl Emitter<'_> {
             #[serde(crate = "rt::serde")]
             pub struct State {
                 pub label: Label,
-                #(#[doc = #docs] pub #fields: #types,)*
+                #(#docs pub #fields: #types,)*
                 #stack
             }
         }
@@ -335,8 +350,16 @@ impl Emitter<'_> {
         variables.iter().map(with_spelling).collect()
     }
 
-    /// Generates the archetype's `new`. `keeps_constants` is `true` if the struct has a `constants` field.
-    fn constructor(&self, n: usize, parameters: &Parameters, scope: &Scope, keeps_constants: bool) -> TokenStream {
+    /// Generates the archetype's `new`. `keeps_constants` is `true` if the struct has a `constants` field. `sets`
+    /// initializes the fields for constant sets.
+    fn constructor(
+        &self,
+        n: usize,
+        parameters: &Parameters,
+        scope: &Scope,
+        keeps_constants: bool,
+        sets: &[TokenStream],
+    ) -> TokenStream {
         let (id, self_type) = (&self.temporaries.id, &self.types.selves[n]);
         let self_rust = self.rust_type(self_type);
         let (id_type, into) = self.id_parameter(self_type);
@@ -359,6 +382,7 @@ impl Emitter<'_> {
                 Ok(Self {
                     #id_field,
                     #constants
+                    #(#sets,)*
                     state: State { label: Label::#first #(, #value_parameters)* #(, #locals)* #stack }
                     #(, #bound)*
                 })
@@ -433,13 +457,6 @@ struct EmittedSection {
     is_local: bool,
     /// The label's fairness modifier: `+` for strong fairness or `-` for none.
     modifier: Option<char>,
-}
-
-impl EmittedSection {
-    /// Returns `true` if the section's method refers to `constants`.
-    fn mentions_constants(&self) -> bool {
-        mentions(&self.body, "constants")
-    }
 }
 
 /// Generates the `Label` enum, with a variant for each critical section and `Done`.

@@ -11,9 +11,12 @@ use quote::quote;
 
 use super::definite_assignment::AssignedAtEntry;
 use super::expression::{rust, Rust};
+use super::methods::Members;
+use super::outline::Function;
 use super::procedure::{ProcedureInstance, RefTarget};
 use super::variants::{Scrutinee, VariantBindings};
 use crate::base::symbol::Symbol;
+use crate::ir::regions::RegionId;
 use crate::ir::resolved::{BoundId, VariableId};
 use crate::ir::types::Type;
 
@@ -59,6 +62,20 @@ pub(super) struct Scope {
     /// The records that enclosing `match` arms have matched. Each record maps to the fields of its matched variant,
     /// which the arm's pattern can bind to locals.
     pub(super) variants: HashMap<Scrutinee, VariantBindings>,
+    /// The name of the variant whose `match` arm is about to be generated.
+    pub(super) arm: Option<String>,
+    /// The statement that binds `frame` to the top of the call stack. It is empty outside a procedure.
+    pub(super) open_frame: TokenStream,
+    /// The private members of the archetype being generated, or `None` outside its critical sections.
+    pub(super) members: Option<Rc<Members>>,
+    /// The Rust function being generated.
+    pub(super) function: Rc<Function>,
+    /// The names of further Rust locals, which no new local may shadow.
+    pub(super) locals: Vec<Ident>,
+    /// The macro calls whose code belongs to the function being generated, or to its callers.
+    pub(super) entered: Vec<RegionId>,
+    /// The source statement that was generated last. Its comment, and those around it, have been emitted.
+    pub(super) region: Option<RegionId>,
 }
 
 /// The Rust names and types of `$variable` and `$value` inside a mapping macro.
@@ -128,11 +145,14 @@ pub(super) struct Code {
     /// `true` if the expression names a stored value, such as a local or one of its fields, that is never used again.
     /// The generated code may then move the value instead of cloning it.
     pub(super) is_last_use: bool,
+    /// `true` if the expression is a method's parameter for a macro argument that is a literal or a constructor. In
+    /// place, that argument might have been built in whichever type its use needs.
+    pub(super) is_computed: bool,
 }
 
 impl Code {
     pub(super) fn new(rust: Rust, form: ValueCategory, ty: Type) -> Self {
-        Self { rust, form, ty, slot: None, is_last_use: false }
+        Self { rust, form, ty, slot: None, is_last_use: false, is_computed: false }
     }
 
     /// Returns code that reads a variable that may be unassigned. `slot` is the Rust expression for the `rt::Slot` that
@@ -234,6 +254,13 @@ impl Scope {
             instances: Rc::default(),
             in_procedure: false,
             variants: HashMap::new(),
+            arm: None,
+            open_frame: TokenStream::new(),
+            members: None,
+            function: Rc::default(),
+            locals: Vec::new(),
+            entered: Vec::new(),
+            region: None,
         }
     }
 }

@@ -105,7 +105,7 @@ impl Emitter<'_> {
 
     /// Generates `x \in set` without first checking that `x` is assigned.
     fn value_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Rust {
-        if let Some(test) = self.opaque_membership(x, set, s) {
+        if let Some(test) = self.opaque_membership(x, set, s).or_else(|| self.named_range_membership(x, set, s)) {
             return test;
         }
         let ty = self.type_of(x);

@@ -73,7 +73,10 @@ impl<'m> Emitter<'m> {
         let checked = self.checked_constructor(&fields);
         let production = self.production_items(&fields);
         let (names, types): (Vec<_>, Vec<_>) = fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
-        let docs = fields.iter().map(|f| self.origin(&format!("`{}`", f.constant.name), f.constant.span));
+        let docs = fields
+            .iter()
+            .map(|f| f.constant)
+            .map(|c| self.documented(self.origin(&format!("`{}`", c.name), c.span), c.span));
         let mut ids: Vec<_> = self.operators.borrow().keys().copied().collect();
         ids.sort();
         let mut literals = Vec::new();
@@ -97,7 +100,7 @@ impl<'m> Emitter<'m> {
                         ExprKind::Bool(b) => (quote!(bool), quote!(#b)),
                         _ => continue,
                     };
-                    literals.push(quote!(#[doc = #doc] pub const #name: #t = #value;));
+                    literals.push(quote!(#doc pub const #name: #t = #value;));
                 }
                 Some(EmittedOperator::InProgress) | None => {}
             }
@@ -120,7 +123,7 @@ impl<'m> Emitter<'m> {
             /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
             #derives
             pub struct Constants {
-                #(#[doc = #docs] pub #names: #types,)*
+                #(#docs pub #names: #types,)*
             }
             impl Constants {
                 #checked

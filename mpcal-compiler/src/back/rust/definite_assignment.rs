@@ -10,7 +10,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::rust;
+use super::expression::{rust, Rust};
 use super::variants::Scrutinee;
 use super::Emitter;
 use crate::base::symbol::Symbol;
@@ -127,9 +127,7 @@ impl Emitter<'_> {
             if is_changed(v, &block.steps, Some(&block.end), scope) {
                 continue;
             }
-            let value = self.variable(v, scope).rust;
-            let name = self.bind_variable(v, scope);
-            out.extend(quote!(let #name = #value;));
+            out.extend(self.bind_variable(v, self.variable(v, scope).rust, scope));
         }
         out
     }
@@ -165,21 +163,25 @@ impl Emitter<'_> {
         }
         let slot = self.variable(variable, scope).slot?;
         let value = self.owned(value, &self.types.variables[variable.index()], scope);
-        let name = self.bind_variable(variable, scope);
-        Some(quote!(let #name = #slot.insert(#value);))
+        Some(self.bind_variable(variable, rust!(#slot.insert(#value)), scope))
     }
 
-    /// Picks a fresh Rust name for a reference to the value of `variable`, and makes later reads in `scope` use it.
-    fn bind_variable(&self, variable: VariableId, scope: &mut Scope) -> proc_macro2::Ident {
+    /// Generates a local for `reference`, which refers to the value of `variable`, and makes later reads in `scope` use
+    /// it. In a function that calls methods, the local is a copy, because those borrow the whole process.
+    fn bind_variable(&self, variable: VariableId, reference: Rust, scope: &mut Scope) -> TokenStream {
         let name = self.fresh_name(&self.name(&self.model.variable(variable).name), scope);
         let ty = self.types.variables[variable.index()].clone();
-        scope.names.insert(variable, Code::new(rust!(#name), ValueCategory::Ref, ty));
-        name
+        let (value, form) = match scope.function.may_call {
+            true => (Code::new(reference, ValueCategory::Ref, ty.clone()).into_owned(), ValueCategory::Place),
+            false => (reference, ValueCategory::Ref),
+        };
+        scope.names.insert(variable, Code::new(rust!(#name), form, ty));
+        quote!(let #name = #value;)
     }
 }
 
 /// Returns `true` if `steps` or `end` may change `variable`, including by passing it to a procedure as a `ref`.
-fn is_changed(variable: VariableId, steps: &[Step], end: Option<&End>, scope: &Scope) -> bool {
+pub(super) fn is_changed(variable: VariableId, steps: &[Step], end: Option<&End>, scope: &Scope) -> bool {
     let is_passed = |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
     steps.iter().any(|s| Scrutinee::Variable(variable).is_changed_by(s, scope))
         || matches!(end, Some(End::Call(_, arguments, _)) if arguments.iter().any(is_passed))

@@ -1,12 +1,18 @@
 //! Comments for the generated module, which quote the model and give source locations.
 
-use super::Emitter;
-use crate::base::source::{Source, Span};
-use crate::ir::normal::Section;
-use crate::ir::resolved::{Definition, ExprKind, Initial, Process, VariableId};
+use proc_macro2::TokenStream;
+use quote::quote;
 
-/// The maximum number of source lines to quote. A longer critical section gets only its label and location.
-const MAX_LINES: usize = 60;
+use super::code::Scope;
+use super::{text, Emitter};
+use crate::base::source::{Source, Span};
+use crate::ir::regions::{RegionId, RegionKind};
+use crate::ir::resolved::{Definition, Initial, Process, VariableId};
+use crate::syntax::comments;
+
+/// The words that may precede a name on the first line of its declaration.
+const KEYWORDS: [&str; 9] =
+    ["archetype", "procedure", "mapping", "macro", "variable", "variables", "CONSTANT", "CONSTANTS", "LOCAL"];
 
 /// The prefix that marks a generated doc line for conversion to a plain `//` comment after printing.
 ///
@@ -23,6 +29,33 @@ pub(super) fn code_span(text: &str) -> String {
     let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
     let (fence, padding) = ("`".repeat(longest_run + 1), if longest_run == 0 { "" } else { " " });
     format!("{fence}{padding}{text}{padding}{fence}")
+}
+
+/// Formats a line of a model's comment as Markdown that cannot become a link, HTML or a doctest. Its code spans stay.
+fn markdown(line: &str) -> String {
+    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
+    let has_spans = line.matches('`').count() % 2 == 0 && !line.contains("``");
+    let (mut out, mut in_span) = (String::new(), false);
+    for (at, c) in line.char_indices() {
+        let is_markup = match c {
+            '`' => !has_spans,
+            '[' | '<' | '~' | '*' => true,
+            '\\' => line[at + 1..].chars().next().is_none_or(|next| next.is_ascii_punctuation()),
+            '#' | '>' | '|' => at == 0,
+            _ => false,
+        };
+        out.extend((is_markup && !in_span).then_some('\\'));
+        out.push(c);
+        in_span ^= c == '`' && has_spans;
+    }
+    out
+}
+
+/// Generates a doc comment from the lines of the model's `comment` and a line that gives the item's `origin`.
+pub(super) fn doc_comment(comment: &[String], origin: &str) -> TokenStream {
+    let lines = comment.iter().map(|line| format!(" {}", markdown(line)).trim_end().to_owned());
+    let gap = (!comment.is_empty()).then(|| quote!(#[doc = ""]));
+    quote!(#(#[doc = #lines])* #gap #[doc = #origin])
 }
 
 /// Formats a file name for a doc comment, as a code span if it contains characters that Markdown could interpret.
@@ -61,8 +94,50 @@ impl Emitter<'_> {
         format!(" {what}, {}:{}", file_name(self.source.file(span)), self.source.file(span).line(span.start))
     }
 
-    /// Returns the doc line of an operator: its definition if that is short, and otherwise its name.
-    pub(super) fn operator_doc(&self, definition: &Definition) -> String {
+    /// Generates the doc comment for the declaration at `span`: the model's comment on it, then the line `origin`.
+    pub(super) fn documented(&self, origin: String, span: Span) -> TokenStream {
+        let file = self.source.file(span);
+        let before = file.text.get(..file.range(span).start).unwrap_or_default();
+        let keywords = before.rsplit('\n').next().unwrap_or_default().trim_start();
+        let is_first = keywords.split_whitespace().all(|word| KEYWORDS.contains(&word));
+        let start = Span { start: span.start - keywords.len() as u32, ..span };
+        doc_comment(&if is_first { comments::above(self.source, start) } else { Vec::new() }, &origin)
+    }
+
+    /// Returns `region` and those around it that the code in `scope` has not entered yet, outermost first.
+    pub(super) fn regions_up_to(&self, region: RegionId, scope: &Scope) -> Vec<RegionId> {
+        let regions = &self.model.regions;
+        let entered: Vec<_> = scope.region.into_iter().flat_map(|id| regions.ancestors(id)).collect();
+        let mut new: Vec<_> = regions.ancestors(region).take_while(|id| !entered.contains(id)).collect();
+        new.reverse();
+        new
+    }
+
+    /// Generates the model's comments on the statements and branches that start with `region`, and names the macros
+    /// that start there. `region` itself is named only if `names_last` is `true`.
+    pub(super) fn comments_up_to(&self, region: Option<RegionId>, names_last: bool, scope: &mut Scope) -> TokenStream {
+        let Some(region) = region else { return quote!() };
+        let (regions, mut lines) = (&self.model.regions, Vec::new());
+        let of_branch = |id: RegionId| comments::of_branch(self.source, regions.get(id).span);
+        for id in self.regions_up_to(region, scope).into_iter().filter(|_| scope.function.has_comments) {
+            let is_branch = |id: &RegionId| matches!(regions.get(*id).kind, RegionKind::Branch);
+            let span = regions.get(id).span;
+            let own = if is_branch(&id) { of_branch(id) } else { comments::above(self.source, span) };
+            // The comment of a branch is also the one above its first statement.
+            if !regions.ancestors(id).nth(1).filter(is_branch).is_some_and(|branch| of_branch(branch).ends_with(&own)) {
+                lines.extend(own);
+            }
+            if let (RegionKind::Macro(call), true) = (&regions.get(id).kind, names_last || id != region) {
+                let text = self.one_line(span);
+                lines.push(if text.len() <= MAX_COLUMNS { text } else { format!("{}(…)", call.name) });
+            }
+        }
+        scope.region = Some(region);
+        text::comment(&lines)
+    }
+
+    /// Generates the doc comment of an operator, which has its definition if that is short, and otherwise its name.
+    pub(super) fn operator_doc(&self, definition: &Definition) -> TokenStream {
         let body = self.one_line(definition.body.span);
         let quoted = if definition.parameters.is_empty() {
             format!("{} == {body}", definition.name)
@@ -71,11 +146,12 @@ impl Emitter<'_> {
             format!("{}({}) == {body}", definition.name, names.join(", "))
         };
         let short = quoted.len() <= MAX_COLUMNS && !quoted.contains('`');
-        self.origin(&format!("`{}`", if short { &quoted } else { &*definition.name }), definition.span)
+        let origin = self.origin(&format!("`{}`", if short { &quoted } else { &*definition.name }), definition.span);
+        self.documented(origin, definition.span)
     }
 
-    /// Returns the doc line of a variable, which includes the initial value if that is short.
-    pub(super) fn variable_doc(&self, id: VariableId) -> String {
+    /// Generates the doc comment of a variable, which includes the initial value if that is short.
+    pub(super) fn variable_doc(&self, id: VariableId) -> TokenStream {
         let variable = self.model.variable(id);
         let quoted = match &variable.initial {
             Initial::None => variable.name.to_string(),
@@ -83,53 +159,31 @@ impl Emitter<'_> {
             Initial::Element(e) => format!("{} \\in {}", variable.name, self.one_line(e.span)),
         };
         let short = quoted.len() <= MAX_COLUMNS && !quoted.contains('`');
-        self.origin(&format!("`{}`", if short { &quoted } else { &*variable.name }), variable.span)
+        let origin = self.origin(&format!("`{}`", if short { &quoted } else { &*variable.name }), variable.span);
+        self.documented(origin, variable.span)
     }
 
     /// Returns the doc comment for a variable that belongs to `process` alone. Such a variable is generated when the
     /// process passes an expression, instead of a global variable, for the `ref` parameter `parameter`.
-    pub(super) fn own_variable_doc(&self, process: &Process, parameter: VariableId) -> String {
-        self.origin(&format!("`{}` of `{}`", self.model.variable(parameter).name, process.name), process.span)
+    pub(super) fn own_variable_doc(&self, process: &Process, parameter: VariableId) -> TokenStream {
+        let what = format!("`{}` of `{}`", self.model.variable(parameter).name, process.name);
+        doc_comment(&[], &self.origin(&what, process.span))
     }
 
     fn one_line(&self, span: Span) -> String {
         self.source.slice(span).split_whitespace().collect::<Vec<_>>().join(" ")
     }
-
-    /// Returns the comment lines for a critical section: its location, then its source from the label to its last
-    /// expression.
-    pub(super) fn section_doc(&self, section: &Section, next: Option<&Section>) -> Vec<String> {
-        let mut lines = vec![self.origin(&format!("`{}`", section.label), section.span)];
-        let file = self.source.file(section.span);
-        let limit = next.map(|s| s.span.start).filter(|at| *at > section.span.start).unwrap_or(u32::MAX);
-        let mut end = section.span.end;
-        section.block.each_expr(&mut |e| {
-            // Ignore expressions whose source is elsewhere: macro bodies, and invariants that were inserted as
-            // assertions.
-            let is_invariant =
-                matches!(e.kind, ExprKind::Call(id, _) if self.model.operators[id.index()].body.span == e.span);
-            if !is_invariant && (section.span.start..limit).contains(&e.span.start) && e.span.end <= file.end().end {
-                end = end.max(e.span.end);
-            }
-        });
-        let range = file.range(Span { start: section.span.start, end });
-        let last = file.text[range.end..].find('\n').map_or(file.text.len(), |n| range.end + n);
-        let first = file.text[..range.start].rfind('\n').map_or(0, |n| n + 1);
-        let text: Vec<&str> = file.text[first..last].lines().map(str::trim_end).collect();
-        let indent = text.iter().filter(|l| !l.is_empty()).map(|l| l.len() - l.trim_start().len()).min().unwrap_or(0);
-        if text.len() <= MAX_LINES && text.iter().all(|l| l.is_char_boundary(indent.min(l.len()))) {
-            let quoted = |l: &str| format!("{QUOTED}{}", l.get(indent..).unwrap_or("")).trim_end().to_owned();
-            // Skip a line that holds only the label, which the location line already names.
-            let named = text.first().is_some_and(|l| l.trim() == format!("{}:", section.label));
-            lines.extend(text.into_iter().skip(usize::from(named)).map(quoted));
-        }
-        lines
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{code_span, escape_controls};
+    use super::{code_span, escape_controls, markdown};
+
+    #[test]
+    fn a_comment_keeps_its_code_spans_and_no_other_markup() {
+        assert_eq!(markdown(r"`f[x]` \in  [a](b) <i> \["), r"`f[x]` \in \[a](b) \<i> \\\[");
+        assert_eq!(markdown("```rust ~~~"), r"\`\`\`rust \~\~\~");
+    }
 
     #[test]
     fn user_text_cannot_leave_a_code_span() {

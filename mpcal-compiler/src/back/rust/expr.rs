@@ -73,6 +73,7 @@ impl Emitter<'_> {
     /// Converts `code` to type `want` through the dynamic `Value`. The conversion fails at run time if `want` cannot
     /// represent the value.
     fn converted(&self, code: Code, want: &Type) -> Code {
+        self.converts_argument.set(self.converts_argument.get() || code.is_computed);
         let to = self.rust_type(want);
         let from = self.rust_type(&code.ty);
         let value = code.into_ref();
@@ -211,7 +212,10 @@ impl Emitter<'_> {
                 }
                 None => self.unsupported_expr(e, "`$value`", "it exists only in a mapping macro"),
             },
-            ExprKind::Call(id, args) => self.named_tag(*id, e, want).unwrap_or_else(|| self.call(*id, args, s)),
+            ExprKind::Call(id, args) => {
+                let known = self.named_tag(*id, e, want).or_else(|| self.constant_set(*id, s));
+                known.unwrap_or_else(|| self.call(*id, args, s))
+            }
             ExprKind::CallBound(id, args) => self.call_bound(*id, args, ty, s),
             ExprKind::CallConstant(id, args) => {
                 let name = self.operator_name(&self.model.constants[id.index()].name);
@@ -235,7 +239,7 @@ impl Emitter<'_> {
             ExprKind::Or(items) => self.junction(items, Precedence::Or, s),
             ExprKind::Index(f, i) => self.index(f, i, s),
             ExprKind::Field(r, field) => {
-                let code = self.field_of_variant(r, field, s).unwrap_or_else(|| self.field(r, field, s));
+                let code = Self::field_of_variant(r, field, s).unwrap_or_else(|| self.field(r, field, s));
                 self.mark_last_use(e, code, s)
             }
             ExprKind::Tuple(items) => self.tuple(items, &ty, s),
@@ -254,7 +258,9 @@ impl Emitter<'_> {
                 let set = Type::Set(Box::new(self.element_type(b)));
                 self.quantifier(&ident("filter"), b, p, set, s)
             }
-            ExprKind::Choose(b, p) => self.quantifier(&ident("choose"), b, p, self.element_type(b), s),
+            ExprKind::Choose(b, p) => self
+                .extremum(b, p, s)
+                .unwrap_or_else(|| self.quantifier(&ident("choose"), b, p, self.element_type(b), s)),
             ExprKind::Map(body, bindings) => {
                 let element = element_of(&ty);
                 let (set, pattern, inner) = self.product(bindings, s);

@@ -179,6 +179,13 @@ impl Rust {
         self.tokens.to_string() == name
     }
 
+    /// Returns the identifier that the expression consists of, without a `r#`.
+    pub(super) fn as_name(&self) -> Option<String> {
+        let mut tokens = self.tokens.clone().into_iter();
+        let (Some(TokenTree::Ident(name)), None) = (tokens.next(), tokens.next()) else { return None };
+        Some(name.to_string().trim_start_matches("r#").to_owned())
+    }
+
     /// Parenthesizes the expression if its precedence is lower than `level`.
     pub(super) fn within(self, level: Precedence) -> Self {
         if self.level >= level {
@@ -340,6 +347,20 @@ pub(super) fn mentions(tokens: &TokenStream, name: &str) -> bool {
     tokens.clone().into_iter().any(|t| match t {
         TokenTree::Ident(i) => i == name,
         TokenTree::Group(g) => mentions(&g.stream(), name),
+        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
+    })
+}
+
+/// Returns `true` if `tokens` may use the local `name`. A field or method of that name does not count.
+pub(super) fn mentions_local(tokens: &TokenStream, name: &Ident) -> bool {
+    let tokens: Vec<_> = tokens.clone().into_iter().collect();
+    let token_at = |at: Option<usize>| tokens.get(at?);
+    let is = |at, mark: char| matches!(token_at(at), Some(TokenTree::Punct(p)) if p.as_char() == mark);
+    tokens.iter().enumerate().any(|(n, token)| match token {
+        TokenTree::Ident(found) => {
+            found == name && !is(Some(n + 1), ':') && (!is(n.checked_sub(1), '.') || is(n.checked_sub(2), '.'))
+        }
+        TokenTree::Group(group) => mentions_local(&group.stream(), name),
         TokenTree::Punct(_) | TokenTree::Literal(_) => false,
     })
 }

@@ -16,7 +16,7 @@ use proc_macro2::Ident;
 use super::names::{ident, pascal, snake};
 use crate::base::fresh_name::{fresh_name, fresh_snake_name};
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, Model, VariableId, VariableKind};
 use crate::ir::types::{Record, TagEnum};
 use crate::middle::infer::Types;
 
@@ -143,6 +143,10 @@ impl NameSet {
         Self(lists.iter().flat_map(|list| list.iter().map(|n| (*n).to_owned())).collect())
     }
 
+    pub(super) fn contains(&self, name: &str) -> bool {
+        self.0.contains(name)
+    }
+
     /// Reserves and returns the first free name among `name`, `name` with `suffix`, and `name` with `suffix` and a
     /// number.
     pub(super) fn take(&mut self, name: &str, suffix: &str) -> String {
@@ -220,6 +224,10 @@ pub(super) struct RustNames {
     /// than a variable for a `ref` parameter, it gets an implicit variable to hold the value. The key is the index of
     /// the process and the parameter.
     pub(super) own_variables: HashMap<(usize, VariableId), String>,
+    /// The name of the module with the in-memory environment.
+    pub(super) environment: String,
+    /// The types that have an alias, each as its alias and its name.
+    pub(super) renamed: Vec<(String, String)>,
 }
 
 impl RustNames {
@@ -267,12 +275,15 @@ impl RustNames {
             parameters: HashMap::new(),
             mappings,
             own_variables: HashMap::new(),
+            environment: taken.take("in_memory", "_environment"),
+            renamed: Vec::new(),
         };
         for (n, ((name, module), parameters)) in archetypes.into_iter().zip(modules).zip(parameters).enumerate() {
             let taken = names.parameters(model, n, taken.clone());
             names.archetypes.push(ArchetypeNames { name, module, parameters, taken });
         }
         names.own_variables = own_variables(model, &names);
+        names.rename_messages(model, types, taken);
         names
     }
 
@@ -292,6 +303,11 @@ impl RustNames {
     /// Returns the Rust name of a variable or bound name.
     pub(super) fn value(&self, text: &Symbol) -> String {
         self.values.get(text).cloned().unwrap_or_else(|| snake(text))
+    }
+
+    /// Returns the Rust names of all variables and bound names.
+    pub(super) fn all_values(&self) -> impl Iterator<Item = &String> {
+        self.values.values()
     }
 
     /// Returns `true` if the Rust identifier `name` is taken, so that a new local must not use it. It may be taken by a
@@ -449,123 +465,10 @@ impl LabelNames {
     pub(super) fn function(&mut self, label: &Ident) -> Ident {
         ident(&self.functions.take(&snake(&label.to_string()), "_section"))
     }
-}
 
-/// Chooses the Rust name for the process identifier (`self`) in initial values and process arguments.
-///
-/// The name is `id`, unless that would collide with a local variable, a parameter or a name bound in those expressions.
-fn process_id_name(model: &Model, names: &RustNames) -> String {
-    let mut used: HashSet<String> =
-        model.variables.iter().filter(|v| v.kind != VariableKind::Global).map(|v| names.value(&v.name)).collect();
-    used.extend(names.parameters.values().map(|p| p.field.clone()));
-    let mut collect = |e: &Expr| {
-        e.any(&mut |e| {
-            if let ExprKind::Bound(b) = e.kind {
-                used.insert(names.value(&model.bound(b).name));
-            }
-            false
-        });
-    };
-    let local = model.variables.iter().filter(|v| v.kind != VariableKind::Global);
-    for initial in local.map(|v| &v.initial).chain(model.processes.iter().map(|p| &p.selves)) {
-        match initial {
-            Initial::Value(e) | Initial::Element(e) => collect(e),
-            Initial::None => {}
-        }
-    }
-    for argument in model.processes.iter().flat_map(|p| &p.arguments) {
-        match argument {
-            Argument::Value(e) => collect(e),
-            Argument::Ref(..) => {}
-        }
-    }
-    if used.contains("id") {
-        fresh_snake_name("process_id", |n| !used.contains(n))
-    } else {
-        "id".to_owned()
-    }
-}
-
-/// The names of the temporaries in generated expressions, chosen so that they never collide with names from the model.
-pub(super) struct TemporaryNames {
-    /// The name of the Rust local that holds the copy of `f` that is modified to compute `[f EXCEPT …]`.
-    pub(super) changed: Ident,
-    /// The name of the local for `@` in an `EXCEPT` clause, which is the old value of the updated part.
-    pub(super) old: Ident,
-    /// The name of the Rust local that holds the value of `e` when a mapping macro assigns to a part of its variable,
-    /// as in `$variable[i] := e`.
-    pub(super) new: Ident,
-    /// The name of the Rust local that holds `x` during the test `x \in S`. The same name is used for the value that is
-    /// found when a key is looked up in a function.
-    pub(super) tested: Ident,
-    /// The name of the local in `x \in S` where `x` has an optional type, such as "an integer or `Nil`". The local
-    /// holds the integer, if there is one.
-    pub(super) present: Ident,
-    /// The local for `$variable` in a mapping macro.
-    pub(super) variable: Ident,
-    /// The parameter for `$value` in a mapping macro.
-    pub(super) value: Ident,
-    /// The name of the Rust local that holds the process identifier (the model's `self`) in the code for a mapping
-    /// macro.
-    pub(super) process: Ident,
-    /// The name of the local that holds the process identifier (`self`) in initial values and process arguments.
-    pub(super) id: Ident,
-    /// The name of a parameter of an archetype's generated `new` function. The parameter receives the struct that holds
-    /// all arguments of the archetype.
-    pub(super) parameters: Ident,
-    /// The name of the local vector that collects the elements of a record set such as `[a : S, b : T]`.
-    pub(super) all: Ident,
-    /// The name prefix of the numbered locals that hold the arguments of a procedure call. Likewise, `item` below is
-    /// the prefix of locals that hold elements, and `set` of locals that hold sets.
-    argument: String,
-    item: String,
-    set: String,
-}
-
-impl TemporaryNames {
-    /// Chooses names for the temporaries that differ from all of the model's names.
-    pub(super) fn avoiding(model: &Model, names: &RustNames) -> Self {
-        let numbered = |name: &str| {
-            let has_prefix = |used: &String| used.strip_prefix(name).is_some_and(|rest| !rest.is_empty());
-            let clashes = names.values.values().any(has_prefix);
-            if clashes {
-                format!("{name}_of_ours")
-            } else {
-                name.to_owned()
-            }
-        };
-        let parameters: HashSet<_> = names.parameters.values().map(|p| &p.field).collect();
-        let free = |name: &str| {
-            let is_free = |n: &str| parameters.iter().all(|p| *p != n) && names.values.values().all(|used| used != n);
-            ident(&fresh_snake_name(name, is_free))
-        };
-        Self {
-            changed: free("changed"),
-            old: free("old"),
-            new: free("new"),
-            tested: free("tested"),
-            present: free("present"),
-            variable: free("variable"),
-            value: free("value"),
-            process: free("process"),
-            id: ident(&process_id_name(model, names)),
-            parameters: free("parameters"),
-            all: free("all"),
-            argument: numbered("argument"),
-            item: numbered("item"),
-            set: numbered("set"),
-        }
-    }
-
-    pub(super) fn argument(&self, n: usize) -> Ident {
-        ident(&format!("{}_{n}", self.argument))
-    }
-
-    pub(super) fn item(&self, n: usize) -> Ident {
-        ident(&format!("{}{n}", self.item))
-    }
-
-    pub(super) fn set(&self, n: usize) -> Ident {
-        ident(&format!("{}{n}", self.set))
+    /// Returns the names that no further method may have.
+    pub(super) fn into_reserved(mut self) -> NameSet {
+        self.functions.0.extend(NameSet::of(&[ARC_METHODS, &["parameters", "labels", "run"]]).0);
+        self.functions
     }
 }

@@ -137,13 +137,13 @@ impl Emitter<'_> {
             let tokens = if fails {
                 let result = body.into_result().in_braces();
                 quote! {
-                    #[doc = #doc]
+                    #doc
                     pub fn #name(&self #(, #parameters)*) -> rt::Eval<#rust> { #descend #result }
                 }
             } else {
                 let body = body.in_braces();
                 quote! {
-                    #[doc = #doc]
+                    #doc
                     pub fn #name(&self #(, #parameters)*) -> #rust { #body }
                 }
             };

@@ -234,18 +234,17 @@ impl Emitter<'_> {
             scope.frame.insert(v, rust!(frame));
         }
         scope.in_procedure = true;
+        scope.open_frame = Self::open_frame(instance);
         scope.assigned = Rc::new(self.definitely_assigned(&self.normal.procedures[instance.procedure.index()]));
         scope
     }
 
     /// Generates the statement that begins a critical section of a procedure. It binds the Rust local `frame` to the
     /// top frame of the call stack, which holds the procedure's variables.
-    pub(super) fn open_frame(&self, instance: &ProcedureInstance) -> TokenStream {
+    fn open_frame(instance: &ProcedureInstance) -> TokenStream {
         let name = &instance.name;
         quote! {
-            let Some(Frame::#name(frame)) = self.state.stack.last_mut() else {
-                return Err(rt::EvalError("the running procedure has no stack frame".to_owned()).into());
-            };
+            let Some(Frame::#name(frame)) = self.state.stack.last_mut() else { return Err(rt::no_frame()) };
         }
     }
 
@@ -297,7 +296,10 @@ impl Emitter<'_> {
             inner.names.insert(*local, self.local_binding(*local, &name, t));
         }
         let return_to = match to {
-            Some(jump) => jump_label(jump, scope),
+            Some(jump) => {
+                let label = jump_label(jump, scope);
+                quote!(return_to: #label)
+            }
             // A tail call pops the caller's frame and inherits its return address.
             None => quote!(return_to),
         };
@@ -310,7 +312,7 @@ impl Emitter<'_> {
             #lets
             #(#values)*
             #tail
-            self.state.stack.push(Frame::#variant(#frame { return_to: #return_to, #(#fields),* }));
+            self.state.stack.push(Frame::#variant(#frame { #return_to, #(#fields),* }));
             Ok(Label::#first)
         }
     }

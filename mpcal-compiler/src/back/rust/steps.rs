@@ -4,12 +4,11 @@ use proc_macro2::{Literal, TokenStream};
 use quote::{quote, ToTokens};
 
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Rust, TemplatePart};
+use super::expression::{mentions, rust, Rust, TemplatePart};
 use super::names::ident;
+use super::outline::Branch;
 use super::place::Lvalue;
-use super::procedure::RefTarget;
 use super::{names, Emitter};
-use crate::base::fresh_name::fresh_snake_name;
 use crate::base::operators::Op;
 use crate::ir::normal::{Block, End, Jump, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
@@ -51,41 +50,45 @@ impl Emitter<'_> {
     pub(super) fn block(&self, block: &Block, scope: &Scope) -> TokenStream {
         let mut scope = scope.clone();
         let context = StepContext { yields: YieldMode::Never, yielded: &Type::Value, end: Some(&block.end) };
-        let steps = self.steps(&block.steps, &context, &mut scope);
-        let end = match &block.end {
-            End::Goto(jump) => self.jump(jump, &scope),
+        self.statements(&block.steps, &context, &mut scope, &|scope| self.end(&block.end, scope))
+    }
+
+    /// Generates the terminator of a block, as an expression that gives the next label.
+    fn end(&self, end: &End, scope: &Scope) -> TokenStream {
+        match end {
+            End::Goto(jump) => self.jump(jump, scope),
             End::If(c, a, b) => match c.kind {
-                ExprKind::Bool(true) => {
-                    let a = self.block(a, &scope);
-                    return quote!(#steps #a);
-                }
-                ExprKind::Bool(false) => {
-                    let b = self.block(b, &scope);
-                    return quote!(#steps #b);
-                }
-                _ => self.variant_blocks(c, a, b, &scope).map_or_else(
+                ExprKind::Bool(true) => self.block(a, scope),
+                ExprKind::Bool(false) => self.block(b, scope),
+                _ => self.variant_blocks(c, a, b, scope).map_or_else(
                     || {
-                        let c = self.condition(c, &scope);
-                        let (a, other) = (self.block(a, &scope), self.block(b, &scope));
+                        let c = self.condition(c, scope);
+                        let then = self.branch_block(a, Branch::Then, scope);
                         let is_branch = b.steps.is_empty() && matches!(b.end, End::If(..));
-                        if_else(c, &a, &other, is_branch)
+                        if_else(c, &then, &self.branch_block(b, Branch::Else, scope), is_branch)
                     },
                     Rust::into_token_stream,
                 ),
             },
             End::Either(arms) => {
                 let first: Vec<_> = arms.iter().map(|a| a.steps.first()).collect();
-                let arms: Vec<_> = arms.iter().map(|a| self.block(a, &scope)).collect();
-                self.either(&first, &arms, &scope)
+                let arm = |(n, arm)| self.branch_block(arm, Branch::Either(n), scope);
+                self.either(&first, &arms.iter().enumerate().map(arm).collect::<Vec<_>>(), scope)
             }
             End::Return => quote! {
                 let return_to = frame.return_to;
                 self.state.stack.pop();
                 Ok(return_to)
             },
-            End::Call(procedure, arguments, to) => self.call_procedure(*procedure, arguments, to.as_ref(), &scope),
-        };
-        quote!(#steps #end)
+            End::Call(procedure, arguments, to) => self.call_procedure(*procedure, arguments, to.as_ref(), scope),
+        }
+    }
+
+    /// Generates one branch of a terminator.
+    pub(super) fn branch_block(&self, block: &Block, branch: Branch, scope: &Scope) -> TokenStream {
+        let mut scope = scope.clone();
+        let call = self.branch_call(branch, (&block.steps, Some(&block.end)), scope.arm.take(), &scope);
+        call.unwrap_or_else(|| self.block(block, &scope))
     }
 
     /// Generates an `either` statement as a `match` on a branch number, which the runtime chooses. `first` holds the
@@ -153,16 +156,58 @@ impl Emitter<'_> {
 
     /// Generates Rust for the statements in `steps`, in order. Adds the names that these statements bind to `scope`.
     pub(super) fn steps(&self, steps: &[Step], context: &StepContext<'_>, scope: &mut Scope) -> TokenStream {
-        let mut out = TokenStream::new();
-        for (n, step) in steps.iter().enumerate() {
-            out.extend(self.step(step, &steps[n + 1..], context, scope));
-            Self::forget_variants(step, scope);
+        self.statements(steps, context, scope, &|_| TokenStream::new())
+    }
+
+    /// Generates steps of a critical section that no terminator follows.
+    pub(super) fn plain_steps(&self, steps: &[Step], scope: &mut Scope) -> TokenStream {
+        self.steps(steps, &StepContext { yields: YieldMode::Never, yielded: &Type::Value, end: None }, scope)
+    }
+
+    /// Generates `steps`, followed by the terminator in `context`, which `end` generates. The steps of a macro become a
+    /// call.
+    fn statements(
+        &self,
+        mut steps: &[Step],
+        context: &StepContext<'_>,
+        scope: &mut Scope,
+        end: &dyn Fn(&Scope) -> TokenStream,
+    ) -> TokenStream {
+        let call_count = |scope: &Scope| scope.members.as_ref().map(|members| members.call_count.get());
+        let (regions, mut out) = (&self.model.regions, TokenStream::new());
+        let mut count_at_frame = call_count(scope);
+        loop {
+            let count = call_count(scope);
+            let (tokens, step_count, is_last) = match (self.macro_call(steps, context.end, scope), steps.first()) {
+                (Some(call), _) => (call.tokens, call.step_count, call.has_end),
+                (None, Some(step)) => {
+                    let comments = self.comments_up_to(regions.of_step(step), true, scope);
+                    let named = self.named_read(steps, context.end, scope).map(|tokens| (tokens, 2));
+                    let (tokens, count) = named.unwrap_or_else(|| (self.step(step, &steps[1..], context, scope), 1));
+                    (quote!(#comments #tokens), count, false)
+                }
+                (None, None) => {
+                    let comments = self.comments_up_to(context.end.and_then(|end| regions.of_end(end)), true, scope);
+                    let tokens = end(scope);
+                    (quote!(#comments #tokens), 0, true)
+                }
+            };
+            // The call of a method has ended the borrow of the stack frame.
+            if scope.in_procedure && count != count_at_frame && mentions(&tokens, "frame") {
+                out.extend(scope.open_frame.clone());
+                count_at_frame = count;
+            }
+            out.extend(tokens);
+            if is_last {
+                return out;
+            }
+            steps[..step_count].iter().for_each(|step| Self::forget_variants(step, scope));
+            steps = &steps[step_count..];
         }
-        out
     }
 
     /// Generates an assignment to a variable of the archetype or procedure, or to the part of it at `path`.
-    fn assign(&self, variable: VariableId, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
+    pub(super) fn assign(&self, variable: VariableId, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
         let ty = self.types.variables[variable.index()].clone();
         if path.is_empty() {
             if let Some(change) = self.in_place(variable, value, scope) {
@@ -207,7 +252,7 @@ impl Emitter<'_> {
                 self.assign_global(*variable, path, value, scope)
             }
             Step::Read { bound, parameter, .. } if self.is_read_slot(*bound, rest, context.end) => {
-                self.read_slot(*bound, *parameter, self.types.refs[parameter].read.clone(), scope)
+                self.read_slot(*bound, *parameter, (rest, context.end), scope)
             }
             Step::Read { bound, parameter, indices, .. } => {
                 self.read(*bound, *parameter, indices, (rest, context.end), scope)
@@ -256,83 +301,19 @@ impl Emitter<'_> {
             Step::If(c, a, b) => self.branch(c, a, b, context, scope),
             Step::Either(arms) => {
                 let first: Vec<_> = arms.iter().map(|a| a.first()).collect();
-                let arms: Vec<_> = arms.iter().map(|a| self.branch_steps(a, context, scope)).collect();
-                self.either(&first, &arms, scope)
+                let arm = |(n, arm): (usize, &Vec<Step>)| self.branch_steps(arm, Branch::Either(n), context, scope);
+                self.either(&first, &arms.iter().enumerate().map(arm).collect::<Vec<_>>(), scope)
             }
-        }
-    }
-
-    /// Returns the resource or variable that a `ref` parameter is bound to in `scope`.
-    fn target(parameter: VariableId, scope: &Scope) -> RefTarget {
-        scope.refs.get(&parameter).copied().unwrap_or(RefTarget::Resource(parameter))
-    }
-
-    /// Generates a read of the `ref` parameter `parameter`. Later code refers to the value read by the name `bound`.
-    fn read(
-        &self,
-        bound: BoundId,
-        parameter: VariableId,
-        indices: &[Expr],
-        (rest, end): (&[Step], Option<&End>),
-        scope: &mut Scope,
-    ) -> TokenStream {
-        let t = self.types.refs[&parameter].read.clone();
-        let target = Self::target(parameter, scope);
-        let code = match target {
-            RefTarget::Resource(target) => {
-                let (index, resource) = (self.resource_index(target, indices, scope), self.resource_name(target));
-                let read = rust!(self.#resource.read(section, #index)).tried();
-                Code::owned(read, self.types.refs[&target].read.clone())
-            }
-            RefTarget::Local(v) | RefTarget::Own(v) => {
-                indices.iter().fold(self.variable(v, scope), |code, i| self.index_of_code(code, i, scope))
-            }
-        };
-        let is_plain = matches!(target, RefTarget::Resource(_)) && code.ty == t;
-        let read = self.coerce(code, &t).into_owned();
-        let name = self.bind(bound, t.clone(), scope);
-        // An index outside the domain must not fail unless the value is used.
-        if !indices.is_empty() && !self.is_always_used(bound, rest, end) {
-            scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Deferred, t));
-            let read = if is_plain { read.into_result() } else { rust!(Ok(#read)) };
-            return quote!(let #name = rt::read_for_later(|| #read)?;);
-        }
-        if can_inline_read(bound, rest, end) {
-            scope.bounds.insert(bound, Code::owned(read, t));
-            return quote!();
-        }
-        move_if_used_once(bound, rest, end, scope);
-        quote!(let #name = #read;)
-    }
-
-    /// Generates a write to a `ref` parameter. If the parameter refers to an external resource, this calls the
-    /// resource's `write` method. If it refers to one of the process's own variables, this is a plain assignment.
-    fn write(&self, parameter: VariableId, indices: &[Expr], written: &Expr, scope: &Scope) -> TokenStream {
-        let parameter = match Self::target(parameter, scope) {
-            RefTarget::Resource(target) => target,
-            RefTarget::Local(v) | RefTarget::Own(v) => {
-                let path: Vec<_> = indices.iter().cloned().map(PathStep::Index).collect();
-                return self.assign(v, &path, written, scope);
-            }
-        };
-        let value = self.owned(written, &self.types.refs[&parameter].write, scope);
-        let (index, resource) = (self.resource_index(parameter, indices, scope), self.resource_name(parameter));
-        // Evaluate a fallible value before the resource is borrowed, and give a long value its own line.
-        let is_long = matches!(written.kind, ExprKind::Record(_) | ExprKind::If(..) | ExprKind::Case(..));
-        if is_long || value.fails() {
-            quote!(let value = #value; self.#resource.write(section, #index, value)?;)
-        } else {
-            quote!(self.#resource.write(section, #index, #value)?;)
         }
     }
 
     fn branch(&self, c: &Expr, a: &[Step], b: &[Step], context: &StepContext<'_>, scope: &Scope) -> TokenStream {
-        let emit = |steps: &[Step], s: &Scope| self.branch_steps(steps, context, s);
+        let emit = |steps: &[Step], branch, s: &Scope| self.branch_steps(steps, branch, context, s);
         if let Some(branches) = self.variant_steps(c, (a, b), &emit, scope) {
             return branches.into_token_stream();
         }
         let c = self.condition(c, scope);
-        let (then, other) = (emit(a, scope), emit(b, scope));
+        let (then, other) = (emit(a, Branch::Then, scope), emit(b, Branch::Else, scope));
         if b.is_empty() {
             let c = c.before_block();
             quote!(if #c { #then })
@@ -342,36 +323,6 @@ impl Emitter<'_> {
         } else {
             if_else(c, &then, &other, matches!(b[..], [Step::If(..)]))
         }
-    }
-
-    /// Generates a read of a `ref` parameter whose variable may be unassigned. The result is bound to `bound` as an
-    /// `rt::Slot`, so that an unassigned value is not yet an error.
-    fn read_slot(&self, bound: BoundId, parameter: VariableId, t: Type, scope: &mut Scope) -> TokenStream {
-        let slot = match Self::target(parameter, scope) {
-            RefTarget::Resource(target) => {
-                let resource = self.resource_name(target);
-                let (is_same, t) = (self.types.refs[&target].read == t, self.rust_type(&t));
-                let slot = rust!(rt::read_slot(|| self.#resource.read(section, &()))).tried();
-                if is_same {
-                    slot
-                } else {
-                    rust!(rt::convert::<_, rt::Slot<#t>>(&#slot)).tried()
-                }
-            }
-            RefTarget::Local(v) | RefTarget::Own(v) => {
-                let code = self.variable(v, scope);
-                match (&code.slot, code.ty == t) {
-                    (Some(slot), true) => slot.clone().cloned(),
-                    _ => {
-                        let value = self.coerce(code, &t).into_owned();
-                        rust!(rt::Slot::Value(#value))
-                    }
-                }
-            }
-        };
-        let name = self.bind(bound, t.clone(), scope);
-        scope.bounds.insert(bound, Code::in_slot(rust!(#name), t));
-        quote!(let #name = #slot;)
     }
 
     /// Generates `x := Append(x, e)`, `x := x \cup {e}` or a single-clause `x := [x EXCEPT …]` as an in-place update.
@@ -412,26 +363,17 @@ impl Emitter<'_> {
     }
 
     /// Generates Rust for the statements of one branch of a conditional. Names that they bind stay local to the branch.
-    fn branch_steps(&self, steps: &[Step], context: &StepContext<'_>, scope: &Scope) -> TokenStream {
+    fn branch_steps(&self, steps: &[Step], branch: Branch, context: &StepContext<'_>, scope: &Scope) -> TokenStream {
         let inside = StepContext { yields: context.yields, yielded: context.yielded, end: None };
-        self.steps(steps, &inside, &mut scope.clone())
+        let mut scope = scope.clone();
+        let call = self.branch_call(branch, (steps, None), scope.arm.take(), &scope);
+        call.unwrap_or_else(|| self.steps(steps, &inside, &mut scope))
     }
 
-    fn bind(&self, bound: BoundId, ty: Type, scope: &mut Scope) -> proc_macro2::Ident {
+    pub(super) fn bind(&self, bound: BoundId, ty: Type, scope: &mut Scope) -> proc_macro2::Ident {
         let name = self.fresh_name(&self.name(&self.model.bound(bound).name), scope);
         scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
         name
-    }
-
-    /// Chooses a name for a new Rust local. The name is `plain`, with a number appended if needed to avoid shadowing a
-    /// name in `scope` or a local that the generator itself declares, such as `section`.
-    pub(super) fn fresh_name(&self, plain: &proc_macro2::Ident, scope: &Scope) -> proc_macro2::Ident {
-        let reserved = ["value", "section", "result", "variable", "process", "index", "frame"];
-        let is_free = |name: &str| {
-            let mut in_scope = scope.bounds.values().chain(scope.names.values());
-            !reserved.contains(&name) && in_scope.all(|code| !code.rust.is_name(name))
-        };
-        ident(&fresh_snake_name(plain.to_string().trim_start_matches("r#"), is_free))
     }
 
     /// Generates `with (x = e)`, whose binding is lazy in TLA+.
@@ -459,23 +401,6 @@ impl Emitter<'_> {
         let value = value.into_result();
         quote!(let #name: rt::Eval<#rust> = rt::deferred(|| #value);)
     }
-
-    /// Generates the index argument for a read or write of the resource `parameter`. The argument is `&()` for `r`,
-    /// `&i` for `r[i]`, and `&(i, j)` for `r[i][j]`.
-    fn resource_index(&self, parameter: VariableId, indices: &[Expr], scope: &Scope) -> Rust {
-        let types = &self.types.refs[&parameter].indices;
-        match (indices, &types[..]) {
-            ([one], [t]) => self.by_ref(one, t, scope),
-            _ => {
-                let items: Vec<_> = indices.iter().zip(types).map(|(e, t)| self.owned(e, t, scope)).collect();
-                if indices.is_empty() {
-                    rust!(&())
-                } else {
-                    rust!(&(#(#items,)*))
-                }
-            }
-        }
-    }
 }
 
 /// Returns `x` if `step` is `yield x` and `x` is a bound name. Generated code can return such a name directly, without
@@ -500,46 +425,9 @@ fn if_else(condition: Rust, then: &TokenStream, other: &TokenStream, is_branch: 
     }
 }
 
-/// Returns `true` if a resource read needs no `let`, because it can be written directly inside the next step. `bound`
-/// names the result of the read. The next step must evaluate `bound` first, and nothing else may mention `bound`.
-fn can_inline_read(bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
-    let next = match (rest.first(), end) {
-        (Some(Step::Write { value, .. } | Step::If(value, ..)), _) => value,
-        (None, Some(End::If(condition, ..))) => condition,
-        _ => return false,
-    };
-    if !matches!(next.kind, ExprKind::Builtin(..)) {
-        return false;
-    }
-    let mut uses = 0;
-    let mut count = |e: &Expr| uses += usize::from(e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound)));
-    rest.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
-    if let Some(end) = end {
-        Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut count);
-    }
-    uses == 1 && is_evaluated_first(bound, next)
-}
-
-/// Returns `true` if the expression `e` uses the name `bound` exactly once, and evaluates that name first. For example,
-/// this holds for `x` in `x + 1`, but not in `1 + x`.
-fn is_evaluated_first(bound: BoundId, e: &Expr) -> bool {
-    match &e.kind {
-        ExprKind::Bound(b) => *b == bound,
-        ExprKind::Builtin(op, args) => {
-            let is_strict = matches!(
-                op.id,
-                Op::Plus | Op::Minus | Op::Times | Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual
-            );
-            let is_other = |e: &Expr| !e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
-            is_strict && is_evaluated_first(bound, &args[0]) && args[1..].iter().all(is_other)
-        }
-        _ => false,
-    }
-}
-
 /// Lets generated code move the value of `bound` instead of cloning it, if the following code (`rest` and `end`) uses
 /// it exactly once. That use must be outside any expression that may repeat or borrow it.
-fn move_if_used_once(bound: BoundId, rest: &[Step], end: Option<&End>, scope: &mut Scope) {
+pub(super) fn move_if_used_once(bound: BoundId, rest: &[Step], end: Option<&End>, scope: &mut Scope) {
     let mut uses = 0;
     let mut count = |e: &Expr| uses += weighted_use_count(e, bound);
     rest.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
@@ -554,7 +442,7 @@ fn move_if_used_once(bound: BoundId, rest: &[Step], end: Option<&End>, scope: &m
 /// Counts the occurrences of `bound` in `e`, to decide if its value can be moved. Only a count of 1 allows a move. Some
 /// expressions, such as quantifiers and field accesses, may evaluate an operand repeatedly or borrow it, so occurrences
 /// inside them count double.
-fn weighted_use_count(e: &Expr, bound: BoundId) -> usize {
+pub(super) fn weighted_use_count(e: &Expr, bound: BoundId) -> usize {
     let mut count = usize::from(matches!(e.kind, ExprKind::Bound(b) if b == bound));
     e.each_child(&mut |child| count = count.saturating_add(weighted_use_count(child, bound)));
     let repeated = matches!(

@@ -56,7 +56,7 @@ impl Emitter<'_> {
 
     /// Returns `true` if execution may stop or fork at `step`, so that the steps after it are not certain to run. That
     /// covers blocking, a nondeterministic choice, and any failure other than an evaluation error.
-    fn may_stop(&self, step: &Step) -> bool {
+    pub(super) fn may_stop(&self, step: &Step) -> bool {
         match step {
             Step::Let { .. } | Step::Assign { .. } | Step::AssignMapped { .. } | Step::Print(_) | Step::Yield(_) => {
                 false
@@ -97,7 +97,7 @@ impl Emitter<'_> {
     }
 
     /// Returns `true` if evaluating `e` always evaluates `bound`.
-    fn always_uses(&self, e: &Expr, bound: BoundId) -> bool {
+    pub(super) fn always_uses(&self, e: &Expr, bound: BoundId) -> bool {
         self.uses(e, bound, false)
     }
 

@@ -1,18 +1,19 @@
 //! Translation of branches on a record's tag field into a `match` on the record's enum.
 //!
 //! A chain such as `if (m.kind = "vote") { … } else if (m.kind = "grant") { … }` becomes one `match`. Each arm binds
-//! the fields of its variant to locals, which are used until the variable is assigned again.
+//! the fields of its variant to locals, which are used until the variable is assigned again. The final `else` lists the
+//! remaining variants, and binds the fields that they share.
 
-use std::cell::RefCell;
-use std::collections::BTreeSet;
-use std::rc::Rc;
+use std::collections::{BTreeMap, BTreeSet};
 
-use proc_macro2::TokenStream;
-use quote::quote;
+use proc_macro2::{Ident, TokenStream};
+use quote::{quote, ToTokens};
 
 use super::code::{Code, Scope, ValueCategory};
-use super::expression::{rust, Precedence, Rust};
+use super::expression::{mentions, mentions_local, rust, Precedence, Rust};
+use super::locals::is_free;
 use super::names::ident;
+use super::outline::Branch;
 use super::procedure::RefTarget;
 use super::Emitter;
 use crate::base::operators::Op;
@@ -20,6 +21,9 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, VariableId};
 use crate::ir::types::{Tag, Type};
+
+/// The maximum number of variants that the last arm of a `match` lists. More would make the output quadratic.
+const MAX_LISTED: usize = 12;
 
 /// The subject of a generated `match` on a record's variants: either a variable or a bound name of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -57,19 +61,13 @@ impl Scrutinee {
 
 /// The record fields that the code in one `match` arm can read from Rust locals, as `term` in
 /// `Message::Vote { term, .. } => …`.
-#[derive(Clone)]
-pub(super) struct VariantBindings {
-    /// The fields of the matched variant, each with the name of a Rust local. The `match` arm binds that local only if
-    /// it uses the field.
-    fields: Vec<(Symbol, proc_macro2::Ident)>,
-    /// The record fields that the code of the `match` arm reads. The arm's pattern binds only these fields.
-    used: Rc<RefCell<BTreeSet<Symbol>>>,
-}
+pub(super) type VariantBindings = BTreeMap<Symbol, Code>;
 
 /// A condition that starts with a test of a record's tag, such as `m.kind = "vote" /\ …`.
 struct TagTest<'e> {
     record: &'e Expr,
-    tag: Tag,
+    /// The tags that satisfy the test. There are several in `m.kind = "get" \/ m.kind = "put"`.
+    tags: Vec<Tag>,
     /// The remaining conjuncts of the condition, such as `P` in `m.kind = "vote" /\ P`. They become the `if` guard of
     /// the generated `match` arm.
     guard: Vec<&'e Expr>,
@@ -88,8 +86,8 @@ struct EmittedArm {
     /// The arm's `if …` guard, if it has one.
     guard: Option<Rust>,
     body: Rust,
-    /// The indices of the enum variants that this `match` arm handles completely, so that no later arm can see them.
-    covered: Vec<usize>,
+    /// `true` if the pattern binds a field.
+    has_bindings: bool,
 }
 
 impl Emitter<'_> {
@@ -103,8 +101,8 @@ impl Emitter<'_> {
             arms.push(TagBranch { test, body: &**a });
             other = b;
         }
-        let emit = |block: &Block, s: &Scope| Rust::body(self.block(block, s));
-        self.variant_match(&arms, &emit, &|| emit(other, s), s)
+        let emit = |block: &Block, branch, s: &Scope| Rust::body(self.branch_block(block, branch, s));
+        self.variant_match(&arms, other, &emit, s)
     }
 
     /// Generates a `match` on a record's enum for the statement `if (c) a else b`. `emit` generates the body of each
@@ -116,10 +114,10 @@ impl Emitter<'_> {
         &self,
         c: &Expr,
         (a, b): (&[Step], &[Step]),
-        emit: &dyn Fn(&[Step], &Scope) -> TokenStream,
+        emit: &dyn Fn(&[Step], Branch, &Scope) -> TokenStream,
         s: &Scope,
     ) -> Option<Rust> {
-        let emit = |steps: &[Step], s: &Scope| Rust::body(emit(steps, s));
+        let emit = |steps: &[Step], branch, s: &Scope| Rust::body(emit(steps, branch, s));
         let mut arms = vec![TagBranch { test: self.variant_test(c, s)?, body: a }];
         let mut other = b;
         while let [Step::If(c, a, b)] = other {
@@ -127,7 +125,7 @@ impl Emitter<'_> {
             arms.push(TagBranch { test, body: &a[..] });
             other = b;
         }
-        self.variant_match(&arms, &emit, &|| emit(other, s), s)
+        self.variant_match(&arms, other, &emit, s)
     }
 
     /// Generates a Rust `match` for a conditional that tests which variant of a record enum it is given, such as
@@ -143,19 +141,14 @@ impl Emitter<'_> {
             arms.push(TagBranch { test, body: &**a });
             other = b;
         }
-        let emit = |e: &Expr, s: &Scope| self.owned(e, ty, s);
-        self.variant_match(&arms, &emit, &|| emit(other, s), s)
+        let emit = |e: &Expr, _, s: &Scope| self.owned(e, ty, s);
+        self.variant_match(&arms, other, &emit, s)
     }
 
-    /// Generates `record.field` as a read of a Rust local, if an enclosing `match` arm has destructured `record`. Also
-    /// marks the field as used, so that the arm's pattern binds it. Returns `None` if no arm provides the field.
-    pub(super) fn field_of_variant(&self, record: &Expr, field: &Symbol, s: &Scope) -> Option<Code> {
-        let variant = s.variants.get(&Scrutinee::of(record)?)?;
-        let (_, name) = variant.fields.iter().find(|(f, _)| f == field)?;
-        let Type::Record(id) = self.type_of(record) else { return None };
-        variant.used.borrow_mut().insert(*field);
-        let ty = self.types.records[id].fields.get(field)?.clone();
-        Some(Code::new(rust!(#name), ValueCategory::Ref, ty))
+    /// Generates `record.field` as a read of a Rust local, if an enclosing `match` arm has destructured `record`.
+    /// Returns `None` if no arm provides the field.
+    pub(super) fn field_of_variant(record: &Expr, field: &Symbol, s: &Scope) -> Option<Code> {
+        s.variants.get(&Scrutinee::of(record)?)?.get(field).cloned()
     }
 
     /// Stops later code from reading stale record fields. A `match` arm binds the fields of a record to Rust locals. If
@@ -175,17 +168,26 @@ impl Emitter<'_> {
             ExprKind::And(list) => (list.first()?, list[1..].iter().collect()),
             _ => (c, Vec::new()),
         };
-        let ExprKind::Builtin(op, sides) = &first.kind else { return None };
-        let [a, b] = &sides[..] else { return None };
-        if op.id != Op::Equal {
-            return None;
-        }
-        let (record, tag) = [(a, b), (b, a)].into_iter().find_map(|(field, tag)| {
+        let alternatives = match &first.kind {
+            ExprKind::Or(list) => &list[..],
+            _ => std::slice::from_ref(first),
+        };
+        let tests: Vec<_> = alternatives.iter().map(|e| self.tag_comparison(e)).collect::<Option<_>>()?;
+        let record = tests.first()?.0;
+        let is_one_record = tests.iter().all(|(other, _)| Scrutinee::of(other) == Scrutinee::of(record));
+        let tags = tests.into_iter().map(|(_, tag)| tag).collect::<BTreeSet<_>>().into_iter().collect();
+        (is_one_record && self.is_borrowable(record, s)).then_some(TagTest { record, tags, guard })
+    }
+
+    /// Returns the record and the tag in a comparison such as `m.kind = "vote"`.
+    fn tag_comparison<'e>(&self, e: &'e Expr) -> Option<(&'e Expr, Tag)> {
+        let ExprKind::Builtin(op, sides) = &e.kind else { return None };
+        let ([a, b], Op::Equal) = (&sides[..], op.id) else { return None };
+        [(a, b), (b, a)].into_iter().find_map(|(field, tag)| {
             let ExprKind::Field(record, name) = &field.kind else { return None };
             let Type::Record(id) = self.type_of(record) else { return None };
             (self.types.records[id].tag == Some(*name)).then_some((&**record, self.tag_of(tag)?))
-        })?;
-        self.is_borrowable(record, s).then_some(TagTest { record, tag, guard })
+        })
     }
 
     /// Generates the expression that a `match` on `record` examines: a place or reference of the record type `id`. If
@@ -207,7 +209,7 @@ impl Emitter<'_> {
     fn is_borrowable(&self, record: &Expr, s: &Scope) -> bool {
         match Scrutinee::of(record) {
             Some(Scrutinee::Variable(id)) => match s.names.get(&id) {
-                Some(code) => code.form == ValueCategory::Ref,
+                Some(code) => code.form == ValueCategory::Ref || s.members.is_some() && code.slot.is_none(),
                 None => !s.frame.contains_key(&id) && !s.in_procedure,
             },
             Some(Scrutinee::Bound(id)) => {
@@ -221,24 +223,39 @@ impl Emitter<'_> {
     /// Generates the `match` for a chain of `if` branches that all test the tag field of one record. A single branch
     /// without a guard becomes an `if let` instead.
     ///
-    /// `emit` generates the body of a branch. `other` generates the final `else`, which is omitted if `arms` cover
-    /// every variant.
+    /// `emit` generates the body of a branch. `other` is the final `else`, which is omitted if `arms` cover every
+    /// variant.
     fn variant_match<B: ?Sized>(
         &self,
         arms: &[TagBranch<'_, B>],
-        emit: &dyn Fn(&B, &Scope) -> Rust,
-        other: &dyn Fn() -> Rust,
+        other: &B,
+        emit: &dyn Fn(&B, Branch, &Scope) -> Rust,
         s: &Scope,
     ) -> Option<Rust> {
         let record = arms.first()?.test.record;
         let Type::Record(id) = self.type_of(record) else { return None };
-        let emitted: Option<Vec<_>> = arms.iter().map(|arm| self.variant_arm(arm, id, emit, s)).collect();
-        let emitted = emitted?;
-        let scrutinee = self.scrutinee(record, id, s)?.into_ref();
-        let covered: BTreeSet<_> = emitted.iter().flat_map(|e| &e.covered).collect();
-        let is_complete = covered.len() == self.types.records[id].shapes.len();
-        let other = (!is_complete).then(other);
-        if let ([EmittedArm { pattern, guard: None, body, .. }], Some(other)) = (&emitted[..], &other) {
+        let (scrutinee, subject) = (self.scrutinee(record, id, s)?, Scrutinee::of(record)?);
+        let selected: Vec<_> = arms.iter().map(|arm| self.variants_with(&arm.test.tags, id)).collect::<Option<_>>()?;
+        let call_count = || s.members.as_ref().map(|members| members.call_count.get());
+        let calls_before = call_count();
+        let mut remaining: Vec<_> = (0..self.types.records[id].shapes.len()).map(|at| (at, None)).collect();
+        let mut emitted = Vec::new();
+        for (TagBranch { test, body }, variants) in arms.iter().zip(&selected) {
+            remaining.retain(|variant| !(test.guard.is_empty() && variants.contains(variant)));
+            emitted.push(self.variant_arm((subject, id), variants, &test.guard, &|s| emit(body, Branch::Then, s), s));
+        }
+        let other = (!remaining.is_empty()).then(|| {
+            let listed = if remaining.len() <= MAX_LISTED { &remaining[..] } else { &[] };
+            self.variant_arm((subject, id), listed, &[], &|s| emit(other, Branch::Else, s), s)
+        });
+        // A method borrows the whole process, so the arms that call one need a copy of a variable.
+        let is_copied = call_count() != calls_before && mentions(&scrutinee.rust.to_token_stream(), "self");
+        let scrutinee = if is_copied { scrutinee.into_owned().borrowed() } else { scrutinee.into_ref() };
+        if let (
+            [EmittedArm { pattern, guard: None, body, .. }],
+            Some(EmittedArm { body: other, has_bindings: false, .. }),
+        ) = (&emitted[..], &other)
+        {
             return Some(match other.is_empty() {
                 true => rust!(if let #pattern = #scrutinee { #body }).at(Precedence::Block),
                 false => Rust::branch(&rust!(let #pattern = #scrutinee), body, other),
@@ -248,71 +265,75 @@ impl Emitter<'_> {
             let body = body.in_braces();
             rust!(#pattern #guard => { #body })
         };
-        let arms: Vec<_> = emitted.iter().map(arm).collect();
-        let other = other.map(|other| {
-            let other = other.in_braces();
-            rust!(_ => { #other })
-        });
-        Some(rust!(match #scrutinee { #(#arms)* #other }).at(Precedence::Block))
+        let arms: Vec<_> = emitted.iter().chain(&other).map(arm).collect();
+        Some(rust!(match #scrutinee { #(#arms)* }).at(Precedence::Block))
     }
 
-    /// Generates the `match` arm for one branch, such as `if (m.kind = "vote")`, where `m` has the record type `id`.
-    /// The pattern lists every enum variant in which `kind` can be `"vote"`.
-    fn variant_arm<B: ?Sized>(
-        &self,
-        arm: &TagBranch<'_, B>,
-        id: usize,
-        emit: &dyn Fn(&B, &Scope) -> Rust,
-        s: &Scope,
-    ) -> Option<EmittedArm> {
-        let record = &self.types.records[id];
-        let tag_field = record.tag?;
-        let tag_type = record.fields.get(&tag_field)?;
-        let has_tag = |shape: &crate::ir::types::Shape| match &shape.tag {
-            Some(tag) => *tag == arm.test.tag,
-            None => shape.possible.is_empty() || shape.possible.contains(&arm.test.tag),
-        };
-        let matching: Vec<_> = record.shapes.iter().enumerate().filter(|(_, shape)| has_tag(shape)).collect();
-        let common = record
-            .stored_fields(matching.first()?.1)
-            .filter(|f| matching.iter().all(|(_, shape)| shape.fields.contains(f)) && **f != tag_field);
-        let fields = common.filter_map(|f| Some((*f, self.field_binding(record, f, arm.test.record, s)?))).collect();
-        let variant = VariantBindings { fields, used: Rc::default() };
-        let mut inner = s.clone();
-        inner.variants.insert(Scrutinee::of(arm.test.record)?, variant.clone());
-        let guard: Vec<_> = arm.test.guard.iter().map(|e| self.condition(e, &inner)).collect();
-        let body = emit(arm.body, &inner);
-        let used = variant.used.borrow();
-        let bindings: Vec<_> = (variant.fields.iter().filter(|(f, _)| used.contains(f)))
-            .map(|(f, name)| match self.field_name(record, f) {
-                field if field == *name => quote!(#name),
-                field => quote!(#field: #name),
-            })
-            .collect();
-        let name = self.record_name(id);
-        let patterns = matching.iter().map(|(at, shape)| {
-            let variant = ident(&self.names.record_variants[id][*at]);
+    /// Returns the index of each variant of the record type `id` that can have one of `tags`, or `None` if there is no
+    /// such variant. A variant that stores its tag is listed with each tag that it must have.
+    fn variants_with<'t>(&self, tags: &'t [Tag], id: usize) -> Option<Vec<(usize, Option<&'t Tag>)>> {
+        let mut found = Vec::new();
+        for (at, shape) in self.types.records[id].shapes.iter().enumerate() {
+            let is_possible = |tag: &&Tag| shape.possible.is_empty() || shape.possible.contains(tag);
             match &shape.tag {
-                Some(_) if record.stored_fields(shape).next().is_none() => quote!(#name::#variant),
-                Some(_) => quote!(#name::#variant { #(#bindings,)* .. }),
-                None => {
-                    let tag = self.tag(&arm.test.tag, tag_type, None).rust;
-                    let field = self.field_name(record, &tag_field);
-                    quote!(#name::#variant { #field: #tag, #(#bindings,)* .. })
-                }
+                Some(tag) => found.extend(tags.contains(tag).then_some((at, None))),
+                None => found.extend(tags.iter().filter(is_possible).map(|tag| (at, Some(tag)))),
+            }
+        }
+        (!found.is_empty()).then_some(found)
+    }
+
+    /// Generates the `match` arm for `variants` of `subject`, which has the record type `id`. Without `variants`, the
+    /// pattern is `_`.
+    fn variant_arm(
+        &self,
+        (subject, id): (Scrutinee, usize),
+        variants: &[(usize, Option<&Tag>)],
+        guard: &[&Expr],
+        emit: &dyn Fn(&Scope) -> Rust,
+        s: &Scope,
+    ) -> EmittedArm {
+        let (record, variant_names) = (&self.types.records[id], &self.names.record_variants[id]);
+        let mut inner = Scope { arm: variants.first().map(|(at, _)| variant_names[*at].clone()), ..s.clone() };
+        let is_common = |field: &&Symbol| variants.iter().all(|(at, _)| record.shapes[*at].fields.contains(field));
+        let mut locals = Vec::new();
+        for field in record.fields.keys().filter(|f| !variants.is_empty() && record.tag != Some(**f)).filter(is_common)
+        {
+            // An enclosing arm may have bound the field already.
+            let is_bound = inner.variants.get(&subject).is_some_and(|fields| fields.contains_key(field));
+            if let Some(local) = self.field_binding(record, field, subject, &inner).filter(|_| !is_bound) {
+                let code = Code::new(rust!(#local), ValueCategory::Ref, record.fields[field].clone());
+                inner.variants.entry(subject).or_default().insert(*field, code);
+                locals.push((self.field_name(record, field), local));
+            }
+        }
+        let guard: Vec<_> = guard.iter().map(|e| self.condition(e, &inner)).collect();
+        let body = emit(&inner);
+        let code = quote!(#(#guard;)* #body);
+        let used = locals.iter().filter(|(_, local)| mentions_local(&code, local));
+        let bindings: Vec<_> =
+            used.map(|(field, local)| if field == local { quote!(#local) } else { quote!(#field: #local) }).collect();
+        let name = self.record_name(id);
+        let patterns = variants.iter().map(|(at, tag)| {
+            let variant = ident(&variant_names[*at]);
+            let tag = tag.zip(record.tag).map(|(tag, field)| {
+                let (name, tag) = (self.field_name(record, &field), self.tag(tag, &record.fields[&field], None).rust);
+                quote!(#name: #tag,)
+            });
+            match record.stored_fields(&record.shapes[*at]).next() {
+                None => quote!(#name::#variant),
+                Some(_) => quote!(#name::#variant { #tag #(#bindings,)* .. }),
             }
         });
-        let covered: Vec<_> =
-            matching.iter().filter(|(_, shape)| shape.tag.is_some() && guard.is_empty()).map(|(at, _)| *at).collect();
-        Some(EmittedArm {
-            pattern: quote!(#(#patterns)|*),
-            covered,
+        EmittedArm {
+            pattern: if variants.is_empty() { quote!(_) } else { quote!(#(#patterns)|*) },
+            has_bindings: !bindings.is_empty(),
             guard: (!guard.is_empty()).then(|| {
                 let guard = Rust::joined(guard, Precedence::And);
                 rust!(if #guard)
             }),
             body,
-        })
+        }
     }
 
     /// Chooses the name of the local to which a `match` arm binds a record field. For `m.term`, the name is `term`, or
@@ -321,20 +342,18 @@ impl Emitter<'_> {
         &self,
         record: &crate::ir::types::Record,
         field: &Symbol,
-        subject: &Expr,
+        subject: Scrutinee,
         s: &Scope,
-    ) -> Option<proc_macro2::Ident> {
-        let holder = match Scrutinee::of(subject)? {
-            Scrutinee::Variable(id) => self.name(&self.model.variable(id).name),
-            Scrutinee::Bound(id) => self.name(&self.model.bound(id).name),
+    ) -> Option<Ident> {
+        let holder = match subject {
+            Scrutinee::Variable(id) => self.names.value(&self.model.variable(id).name),
+            Scrutinee::Bound(id) => self.local_name(id, s),
         };
-        let short = self.field_name(record, field);
-        let long = ident(&format!("{holder}_{short}").replace("r#", ""));
-        let taken = |name: &proc_macro2::Ident| {
-            self.names.is_value(&name.to_string())
-                || s.variants.values().flat_map(|v| &v.fields).any(|(_, bound)| bound == name)
-        };
-        [short, long].into_iter().find(|name| !taken(name))
+        let short = self.names.field(record, field);
+        let long = format!("{holder}_{short}");
+        let is_usable =
+            |name: &String| !self.names.is_value(name) && !self.temporaries.contains(name) && is_free(name, s);
+        [short, long].into_iter().find(is_usable).map(|name| ident(&name))
     }
 }
 

@@ -2,10 +2,13 @@
 //!
 //! In: a model in normal form. Out: the same model without repeated reads of unmapped variables; the uses of a removed
 //! read refer to the earlier value. Reads through a mapping macro stay, because each may return a different value.
+//!
+//! A value is shared only within one use of a macro, or outside all macros, because a macro becomes a Rust method.
 
 use std::collections::{HashMap, HashSet};
 
 use crate::ir::normal::{Block, Normal, Step};
+use crate::ir::regions::RegionId;
 use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Model, VariableId};
 
 /// Removes repeated reads of a variable within each critical section. The code uses the value from the first read
@@ -39,19 +42,20 @@ pub(crate) fn plain_parameters(model: &Model) -> HashSet<VariableId> {
 /// control-flow path, and no write has invalidated them.
 #[derive(Clone, Default)]
 struct AvailableReads {
-    /// The earlier reads that can be reused. Each entry holds the `ref` parameter, the indices, and the name bound to
-    /// the value.
-    values: Vec<(VariableId, Vec<Expr>, BoundId)>,
+    /// The earlier reads that can be reused. Each entry holds the `ref` parameter, the indices, the name bound to
+    /// the value, and the innermost macro call around the read.
+    values: Vec<(VariableId, Vec<Expr>, BoundId, Option<RegionId>)>,
     /// The substitutions for reads that were removed as redundant. Each read binds its result to a name. This maps the
     /// name of a removed read to the name of the earlier read with the same value.
     renamed: HashMap<BoundId, BoundId>,
 }
 
 impl AvailableReads {
-    fn value(&self, parameter: VariableId, indices: &[Expr]) -> Option<BoundId> {
+    fn value(&self, parameter: VariableId, indices: &[Expr], call: Option<RegionId>) -> Option<BoundId> {
         let equal = |others: &[Expr]| others.iter().zip(indices).all(|(a, b)| is_same(a, b));
-        let found = self.values.iter().find(|(p, others, _)| *p == parameter && equal(others));
-        found.map(|(_, _, bound)| *bound)
+        let found =
+            self.values.iter().find(|(p, others, _, around)| *p == parameter && *around == call && equal(others));
+        found.map(|(_, _, bound, _)| *bound)
     }
 
     fn rename(&self, e: &mut Expr) {
@@ -80,13 +84,15 @@ impl ReadEliminator<'_> {
             for inner in step.inner_mut() {
                 self.steps(inner, &mut available.clone());
             }
-            if let Step::Read { bound, parameter, indices, .. } = step {
+            if let Step::Read { bound, parameter, indices, .. } = &*step {
+                let regions = &self.model.regions;
+                let call = regions.of_step(step).and_then(|id| Some(regions.calls(id).last()?.0));
                 if self.plain.contains(parameter) {
-                    if let Some(earlier) = available.value(*parameter, indices) {
+                    if let Some(earlier) = available.value(*parameter, indices, call) {
                         available.renamed.insert(*bound, earlier);
                         return false;
                     }
-                    available.values.push((*parameter, indices.clone(), *bound));
+                    available.values.push((*parameter, indices.clone(), *bound, call));
                 }
             }
             step.each(&mut |s| self.invalidate(s, available));
@@ -94,18 +100,33 @@ impl ReadEliminator<'_> {
         });
     }
 
+    /// Returns `true` if the `ref` parameters `a` and `b` may refer to the same variable.
+    fn may_alias(&self, a: VariableId, b: VariableId) -> bool {
+        if a == b || [a, b].iter().any(|p| self.model.hidden.contains_key(p)) {
+            return a == b;
+        }
+        let mut is_instantiated = false;
+        for process in &self.model.processes {
+            let parameters = &self.model.archetypes[process.archetype.index()].parameters;
+            let argument = |p| parameters.iter().zip(&process.arguments).find(|(own, _)| **own == p).map(|(_, a)| a);
+            match (argument(a), argument(b)) {
+                (Some(Argument::Ref(x, ..)), Some(Argument::Ref(y, ..))) if x == y => return true,
+                (x, y) => is_instantiated |= x.is_some() && y.is_some(),
+            }
+        }
+        !is_instantiated
+    }
+
     /// Forgets the earlier reads whose values may be stale after the statement `step`. `available` holds the reads
     /// whose values can still be reused.
     fn invalidate(&self, step: &Step, available: &mut AvailableReads) {
         match step {
             Step::Write { parameter, .. } => {
-                // Two declared parameters of an archetype may alias the same variable.
-                let is_hidden = |p: &VariableId| self.model.hidden.contains_key(p);
-                available.values.retain(|(p, ..)| p != parameter && (is_hidden(p) || is_hidden(parameter)));
+                available.values.retain(|(p, ..)| !self.may_alias(*p, *parameter));
             }
             Step::Assign { variable, .. } => {
                 let mentions = |e: &Expr| e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == *variable));
-                available.values.retain(|(_, indices, _)| !indices.iter().any(mentions));
+                available.values.retain(|(_, indices, ..)| !indices.iter().any(mentions));
             }
             _ => {}
         }

@@ -1,0 +1,125 @@
+//! Idioms of TLA+ whose literal translation would be slow: a maximum by `CHOOSE`, and sets that are constant.
+
+use std::collections::HashSet;
+
+use proc_macro2::{Ident, TokenStream};
+use quote::{quote, ToTokens};
+
+use super::code::{Code, Scope, ValueCategory};
+use super::expression::{rust, Rust};
+use super::methods::Members;
+use super::names::ident;
+use super::outline::node_count;
+use super::{EmittedOperator, Emitter};
+use crate::base::fresh_name::fresh_snake_name;
+use crate::base::operators::Op;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, OperatorId};
+use crate::ir::types::Type;
+use crate::syntax::ast::Quantifier;
+
+/// The maximum number of expression nodes in a named range whose bounds are repeated at each membership test.
+const MAX_RANGE_NODES: usize = 16;
+
+impl Emitter<'_> {
+    /// Generates `CHOOSE x \in S : \A y \in S : y <= x`, or the corresponding minimum, as one pass over `S`. Returns
+    /// `None` for any other `CHOOSE`.
+    pub(super) fn extremum(&self, outer: &Binding, predicate: &Expr, s: &Scope) -> Option<Code> {
+        let ExprKind::Quantified(Quantifier::ForAll, bindings, test) = &predicate.kind else { return None };
+        let ([inner], ExprKind::Builtin(op, operands)) = (&bindings[..], &test.kind) else { return None };
+        let ([x], [y], [left, right]) = (&outer.names[..], &inner.names[..], &operands[..]) else { return None };
+        let is = |e: &Expr, name: &BoundId| matches!(e.kind, ExprKind::Bound(b) if b == *name);
+        let is_left = is(left, x) && is(right, y);
+        let is_applicable = (is_left || is(left, y) && is(right, x))
+            && matches!(op.id, Op::LessEqual | Op::GreaterEqual)
+            && [x, y].iter().all(|name| self.types.bounds[name.index()] == Type::Int)
+            && !(self.unoptimized || outer.tuple || inner.tuple || inner.set.any(&mut |e| is(e, x)));
+        if !is_applicable || !self.is_pure(&outer.set, &mut HashSet::new()) {
+            return None;
+        }
+        let [set, other] = [outer, inner].map(|b| self.by_ref(&b.set, &Type::Set(Box::new(Type::Int)), s));
+        let function = ident(if is_left == (op.id == Op::GreaterEqual) { "greatest" } else { "least" });
+        let is_same = set.is_name(&other.to_token_stream().to_string());
+        is_same.then(|| Code::owned(rust!(rt::#function(#set)).tried(), Type::Int))
+    }
+
+    /// Returns the bounds of the operator `id` if it is a short range without parameters, like `Servers == 1..N`.
+    pub(super) fn range_of(&self, id: OperatorId) -> Option<&[Expr]> {
+        let definition = &self.model.operators[id.index()];
+        let ExprKind::Builtin(op, bounds) = &definition.body.kind else { return None };
+        let is_short = definition.parameters.is_empty() && node_count(&definition.body) <= MAX_RANGE_NODES;
+        (op.id == Op::Range && is_short && !definition.recursive && !self.unoptimized).then_some(bounds)
+    }
+
+    /// Generates `x \in set` as two comparisons if `set` names a range.
+    pub(super) fn named_range_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Option<Rust> {
+        let ExprKind::Call(id, _) = set.kind else { return None };
+        let bounds = self.range_of(id).filter(|_| self.type_of(x) == Type::Int)?;
+        // The operator remains a public method of `Constants`.
+        self.operator(id);
+        let inner = Scope::of_constants(s.constants.clone());
+        let [low, high] = [0, 1].map(|n| self.owned(&bounds[n], &Type::Int, &inner));
+        let x = self.by_ref(x, &Type::Int, s);
+        Some(rust!((#low..=#high).contains(#x)))
+    }
+
+    /// Generates a use of the operator `id` as a read of a field of the archetype, if the operator is a constant set.
+    /// The field builds the set on first use.
+    pub(super) fn constant_set(&self, id: OperatorId, s: &Scope) -> Option<Code> {
+        let (members, definition) = (s.members.as_ref()?, &self.model.operators[id.index()]);
+        let ty = self.type_of(&definition.body);
+        let is_set = matches!(ty, Type::Set(_)) && definition.parameters.is_empty() && !definition.recursive;
+        let is_name = matches!(definition.body.kind, ExprKind::Constant(_));
+        if self.unoptimized || !is_set || is_name || !self.is_pure(&definition.body, &mut HashSet::new()) {
+            return None;
+        }
+        let EmittedOperator::Method(_, fails) = self.operator(id) else { return None };
+        if !members.sets.borrow().contains(&id) {
+            members.sets.borrow_mut().push(id);
+        }
+        let field = self.set_field(id);
+        let set = if fails { rust!(self.#field.try_get()).tried() } else { rust!(self.#field.get()) };
+        Some(Code::new(set, ValueCategory::Ref, ty))
+    }
+
+    /// Generates the declaration and the initializer of the field for each constant set that an archetype uses.
+    pub(super) fn set_fields(&self, members: &Members) -> (Vec<TokenStream>, Vec<TokenStream>) {
+        let field = |id: &OperatorId| {
+            let definition = &self.model.operators[id.index()];
+            let (field, method) = (self.set_field(*id), self.operator_name(&definition.name));
+            let set = self.rust_type(&self.type_of(&definition.body));
+            let fails = matches!(self.operator(*id), EmittedOperator::Method(_, true));
+            let value = if fails { quote!(rt::Eval<#set>) } else { set };
+            (quote!(#field: rt::Memo<Constants, #value>), quote!(#field: rt::Memo::new(constants, Constants::#method)))
+        };
+        members.sets.borrow().iter().map(field).unzip()
+    }
+
+    /// Returns the name of the field for a constant set, which differs from the archetype's other fields.
+    fn set_field(&self, id: OperatorId) -> Ident {
+        let name = self.names.operator(&self.model.operators[id.index()].name);
+        let is_field = |name: &str| {
+            ["constants", "id", "state"].contains(&name) || self.names.parameters.values().any(|p| p.field == name)
+        };
+        if !is_field(&name) {
+            return ident(&name);
+        }
+        let is_operator = |name: &str| self.model.operators.iter().any(|o| self.names.operator(&o.name) == name);
+        ident(&fresh_snake_name(&format!("{name}_set"), |name| !is_field(name) && !is_operator(name)))
+    }
+
+    /// Returns `true` if evaluating `e` again has no effect and gives the same value. `seen` holds the operators that
+    /// have been examined.
+    pub(super) fn is_pure(&self, e: &Expr, seen: &mut HashSet<OperatorId>) -> bool {
+        !e.any(&mut |e| match &e.kind {
+            ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => {
+                seen.insert(*id) && !self.is_pure(&self.model.operators[id.index()].body, seen)
+            }
+            ExprKind::Builtin(op, _) => {
+                matches!(op.id, Op::Print | Op::PrintT | Op::JavaTime | Op::TLCGet | Op::TLCSet)
+                    || matches!(op.id, Op::RandomElement | Op::RandomSubset | Op::RandomSetOfSubsets)
+            }
+            // The program supplies a constant operator.
+            kind => matches!(kind, ExprKind::CallConstant(..)),
+        })
+    }
+}

@@ -1,0 +1,47 @@
+//! The lints that the generated module allows. All others apply to it, so that it passes `clippy::all`.
+
+/// The width of a line of the attributes.
+const WIDTH: usize = 110;
+
+/// Clippy's lints that the module allows, in groups with their reason.
+const GROUPS: [(&str, &str); 3] = [
+    (
+        "the model determines names, signatures and comments",
+        "disallowed_names doc_lazy_continuation enum_variant_names large_enum_variant len_without_is_empty \
+         new_ret_no_self only_used_in_recursion self_named_constructors should_implement_trait too_many_arguments \
+         type_complexity upper_case_acronyms wrong_self_convention",
+    ),
+    (
+        "conditions and statements are translated as the model has them",
+        "absurd_extreme_comparisons almost_swapped bool_comparison collapsible_if collapsible_match double_comparisons \
+         eq_op if_same_then_else ifs_same_cond impossible_comparisons let_and_return manual_range_contains manual_swap \
+         match_like_matches_macro needless_bool needless_bool_assign needless_ifs nonminimal_bool \
+         overly_complex_bool_expr redundant_comparisons redundant_guards redundant_locals redundant_pattern_matching \
+         reversed_empty_ranges self_assignment single_match",
+    ),
+    (
+        "the same code is generated for every type",
+        "blocks_in_conditions clone_on_copy needless_borrow needless_question_mark redundant_closure \
+         unnecessary_to_owned useless_conversion",
+    ),
+];
+
+/// Returns the `allow` attributes of the module. They are text, because the pretty-printer gives each lint a line.
+pub(super) fn allowed() -> String {
+    let mut text = "#[allow(unused, unused_qualifications, non_camel_case_types, missing_docs, unknown_lints)]\n\
+                    #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
+        .to_owned();
+    for (reason, lints) in GROUPS {
+        let items = lints.split_whitespace().map(|lint| format!("clippy::{lint},"));
+        let mut line = "#[allow(".to_owned();
+        for item in items.chain([format!("reason = \"{reason}\")]")]) {
+            if line.len() + item.len() >= WIDTH {
+                text.push_str(&format!("{}\n", line.trim_end()));
+                line = "    ".to_owned();
+            }
+            line.push_str(&format!("{item} "));
+        }
+        text.push_str(&format!("{}\n", line.trim_end()));
+    }
+    text
+}

@@ -1,0 +1,78 @@
+//! Tests of the structure, names and comments of the generated Rust.
+
+use mpcal_compiler::{Compilation, Options, Source};
+
+/// Returns the Rust of a module with `definitions`, and of a block with `macros` and one archetype with `body`. Runs of
+/// white space in the result are single spaces.
+fn rust_of(definitions: &str, macros: &str, body: &str) -> String {
+    let text = format!(
+        "---- MODULE m ----\nEXTENDS Integers, Sequences\n{definitions}\n(* --mpcal M {{\n{macros}
+         mapping macro Any {{ read {{ yield $variable; }} write {{ yield $value; }} }}
+         archetype A(ref out, ref other, ref inbox) variables n = 0, q = <<1>>; {{\n{body}\n}}
+         variables out = 0, other = 0, inbox = [kind |-> \"a\", x |-> 1];
+         process (p = 1) == instance A(ref out, ref other, ref inbox) mapping inbox via Any; }} *)\n===="
+    );
+    let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
+    let rust = model.rust().unwrap_or_else(|| panic!("{}", model.report(false)));
+    rust.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[track_caller]
+fn assert_has(rust: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(rust.contains(part), "no `{part}` in {rust}"));
+}
+
+#[test]
+fn the_uses_of_a_macro_share_a_documented_method() {
+    let macros = "\\* Shows [a] value.\nmacro Show(v) { out := v; }\nmacro Twice(v) { Show(v); Show(v + 1); }";
+    let rust = rust_of("", macros, "a: Show(n); b: Twice(2);");
+    assert_has(&rust, &["/// Shows \\[a] value.", "self.show(section, self.state.n)?;", "self.twice(section, 2)?;"]);
+    assert_eq!(rust.matches("fn show").count(), 1, "{rust}");
+}
+
+#[test]
+fn an_argument_is_not_evaluated_early_if_it_can_fail_or_change() {
+    let macros = "macro Maybe(v) { if (q # <<>>) { out := v; }; } macro Late(v) { n := 1; out := v; }";
+    let rust = rust_of("", macros, "a: Maybe(Head(q)); b: Late(n);");
+    assert_has(&rust, &["if !self.state.q.is_empty() { let value = rt::head(", "self.late(section)?;"]);
+}
+
+#[test]
+fn a_handler_receives_the_fields_of_its_message() {
+    let body = "a: inbox := [kind |-> \"b\", y |-> 2];
+                b: with (m = inbox) { if (m.kind = \"a\") { Handle(m); } else { out := m.y; }; };";
+    let rust = rust_of("", "macro Handle(m) { out := m.x; }", body);
+    let arms = ["Message::A { x, .. } => { self.handle(section, *x)?; }", "Message::B { y, .. } =>"];
+    assert_has(&rust, &arms);
+    assert_has(&rust, &["let m = self.inbox.read(section, &())?;", "pub use self::Message as InboxRead;"]);
+}
+
+#[test]
+fn the_branches_of_a_long_label_are_named_after_their_comments() {
+    let steps = "n := n + 1;\n".repeat(40);
+    let rust = rust_of("", "", &format!("a: either {{\n\\* Count the sheep.\n{steps} }} or {{ {steps} }};"));
+    assert_has(&rust, &["self.count_sheep(section)?;", "self.a_branch_2(section)?;", "/// Count the sheep."]);
+}
+
+#[test]
+fn a_quotation_has_whole_statements() {
+    let rust = rust_of("", "", "a: if (n = 0) {\nb: out := 1;\n} else {\ngoto a;\n};");
+    assert_has(&rust, &["// a: if (n = 0) { // b: …", "// } else { // goto a; // }; fn a("]);
+}
+
+#[test]
+fn a_read_is_repeated_only_after_a_write_that_can_change_it() {
+    let reads = |body: &str| rust_of("", "", body).matches("self.out.read(").count();
+    assert_eq!(reads("a: n := out; other := 1; n := out;"), 1);
+    assert_eq!(reads("a: n := out; out := 1; n := out;"), 2);
+}
+
+#[test]
+fn idioms_have_direct_translations() {
+    let definitions = "Ids == 1..3\nMax(S) == CHOOSE x \\in S : \\A y \\in S : x >= y
+                       Min(S) == CHOOSE x \\in S : \\A y \\in S : y >= x
+                       Other(S) == CHOOSE x \\in S : \\A y \\in Ids : x >= y";
+    let rust = rust_of(definitions, "", "a: await n \\in Ids; out := Max(Ids) + Min(Ids) + Other(Ids);");
+    assert_has(&rust, &["(1..=3).contains(&self.state.n)", "self.ids.try_get()?", "rt::choose("]);
+    assert_has(&rust, &["max(&self, s: &rt::Set<i64>) -> rt::Eval<i64> { rt::greatest(s) }", "{ rt::least(s) }"]);
+}
