@@ -824,442 +824,566 @@ ReadFor(machine, index, request) ==
 
   fair process (server_ \in Servers)
   variables leader = Nobody; term = 0; vote = Nobody; log = <<>>; snapshot = NoSnapshot; machine = NewMachine;
-        role = Follower; ballot = 0; votes = {}; fresh = <<>>; next = [s \in Servers |-> 1];
-        match = [s \in Servers |-> 0]; first = 0; round = 0; heard = [s \in Servers |-> 0];
-        resent = [s \in Servers |-> 0]; reads = <<>>; handing = FALSE; commit = 0; applied = 0;
+            role = Follower; ballot = 0; votes = {}; fresh = <<>>; next = [s \in Servers |-> 1];
+            match = [s \in Servers |-> 0]; first = 0; round = 0; heard = [s \in Servers |-> 0];
+            resent = [s \in Servers |-> 0]; reads = <<>>; handing = FALSE; commit = 0; applied = 0;
   {
     start:
-      role := Follower || leader := Nobody || ballot := 0 || votes := {} || fresh := <<>> || reads := <<>> || handing :=
-            FALSE;
-      next := [s \in Servers |-> 1] || match := [s \in Servers |-> 0] || heard := [s \in Servers |-> 0] || resent :=
-            [s \in Servers |-> 0];
+      role := Follower || leader := Nobody || ballot := 0 || votes := {} || fresh := <<>> || reads := <<>>
+      || handing := FALSE;
+      next := [s \in Servers |-> 1] || match := [s \in Servers |-> 0] || heard := [s \in Servers |-> 0]
+      || resent := [s \in Servers |-> 0];
       round := 0 || first := 0 || machine := snapshot.machine;
       commit := snapshot.index || applied := snapshot.index;
     serve:
       while (TRUE) {
         either {
-          with (now57 \in UNION {UNION {LET message == Head(s2.network2[self][from2]) IN LET
-              now == {[s2 EXCEPT !.network2[self][from2] = Tail(s2.network2[self][from2])]}
-              IN UNION {LET m == message IN LET
-              now8 == IF m.term > s3.term2 THEN LET
-              now2 == {[s3 EXCEPT !.term2 = m.term]}
-              now3 == {[s4 EXCEPT !.vote2 = Nobody] : s4 \in now2}
-              now4 == {[s5 EXCEPT !.role2 = Follower] : s5 \in now3}
-              now5 == {[s6 EXCEPT !.leader2 = Nobody] : s6 \in now4}
-              now6 == {[s7 EXCEPT !.reads2 = <<>>] : s7 \in now5}
-              IN UNION {IF s8.fresh2 # <<>> THEN LET
-              now7 == {[s8 EXCEPT !.log2 = s8.log2 \o s8.fresh2]}
-              IN {[s9 EXCEPT !.fresh2 = <<>>] : s9 \in now7} ELSE {s8} : s8 \in now6} ELSE {s3}
-              IN UNION {IF m.kind = RequestVote THEN LET
-              now11 == (LET
-              now9 == IF LeaseReads THEN {s10} ELSE {}
-              IN {[s11 EXCEPT !.promiseRead = <<1, FALSE>>] : s11 \in now9}) \cup (LET
-              now10 == {[s10 EXCEPT !.promises2[self] = {}]}
-              IN {[s12 EXCEPT !.promiseRead = <<1, TRUE>>] : s12 \in now10})
-              IN UNION {LET free == s13.promiseRead[2] IN LET granted ==
-                (m.lastTerm > LastTerm(s13.snapshot2, s13.log2)
-                \/ (m.lastTerm = LastTerm(s13.snapshot2, s13.log2) /\ m.last >= Last(s13.snapshot2, s13.log2)))
-                /\ m.term = s13.term2 /\ (IF m.ballot > s13.term2 THEN s13.leader2 = Nobody
-                ELSE s13.vote2 \in {Nobody, m.from}) /\ (free \/ m.inSpite) IN LET
-              now12 == {IF granted /\ m.ballot = s13.term2 THEN [s13 EXCEPT !.vote2 = m.from] ELSE s13}
-              IN UNION {IF granted \/ m.term < s14.term2 THEN UNION
-                {{[s14 EXCEPT !.network2 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN [s \in {m.from} |->
-                [kind |-> Vote, from |-> self, term |-> s14.term2, ballot |-> m.ballot, granted |-> granted]] \ lost
-                /\ from = [s \in {m.from} |-> [kind |-> Vote, from |-> self, term |-> s14.term2, ballot |-> m.ballot,
-                granted |-> granted]][to].from) /\ Len(s14.network2[to][from]) < Capacity
-                THEN Append(s14.network2[to][from], [s \in {m.from} |->
-                [kind |-> Vote, from |-> self, term |-> s14.term2, ballot |-> m.ballot, granted |-> granted]][to])
-                ELSE s14.network2[to][from]]]]} : lost \in (IF Lossy
-                THEN SUBSET (DOMAIN [s \in {m.from} |-> [kind |-> Vote, from |-> self, term |-> s14.term2,
-                ballot |-> m.ballot, granted |-> granted]]) ELSE {{}})} ELSE {s14} : s14 \in now12} : s13 \in now11}
-                ELSE IF m.kind = Vote THEN IF s10.role2 = Candidate /\ m.granted /\ m.term = s10.term2
-                /\ m.ballot = s10.ballot2 THEN LET
-              now13 == {[s10 EXCEPT !.votes2 = s10.votes2 \cup {m.from}]}
-              IN UNION {IF IsQuorum(s15.votes2, Members(s15.snapshot2, s15.log2)) THEN IF s15.ballot2 > s15.term2
-                THEN LET
-              now14 == {[s15 EXCEPT !.role2 = Candidate]}
-              now15 == {[s16 EXCEPT !.leader2 = Nobody] : s16 \in now14}
-              now16 == {[s17 EXCEPT !.term2 = s17.term2 + 1] : s17 \in now15}
-              now17 == {[s18 EXCEPT !.ballot2 = s18.term2] : s18 \in now16}
-              now18 == {[s19 EXCEPT !.vote2 = self] : s19 \in now17}
-              now19 == {[s20 EXCEPT !.votes2 = {self}] : s20 \in now18}
-              IN UNION {LET value == [s \in Servers \ {self} |->
-                [kind |-> RequestVote, from |-> self, term |-> s21.term2, ballot |-> s21.ballot2, inSpite |-> FALSE,
-                last |-> Last(s21.snapshot2, s21.log2), lastTerm |-> LastTerm(s21.snapshot2, s21.log2)]]
-                IN UNION {{[s21 EXCEPT !.network2 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value \ lost2 /\ from = value[to].from)
-                /\ Len(s21.network2[to][from]) < Capacity THEN Append(s21.network2[to][from], value[to])
-                ELSE s21.network2[to][from]]]]} : lost2 \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})} :
-                s21 \in now19} ELSE LET
-              now20 == {[s15 EXCEPT !.role2 = Leader]}
-              now21 == {[s22 EXCEPT !.leader2 = self] : s22 \in now20}
-              now22 == {[s23 EXCEPT !.handing2 = FALSE] : s23 \in now21}
-              now23 == {[s24 EXCEPT !.first2 = Last(s24.snapshot2, s24.log2) + 1] : s24 \in now22}
-              now24 == {[s25 EXCEPT !.fresh2 = <<[term |-> s25.term2, members |-> Members(s25.snapshot2, s25.log2),
-                request |-> NoRequest]>>] : s25 \in now23}
-              now25 == {[s26 EXCEPT !.next2 = [s \in Servers |-> s26.first2]] : s26 \in now24}
-              now26 == {[s27 EXCEPT !.match2 = [s \in Servers |-> 0]] : s27 \in now25}
-              now27 == {[s28 EXCEPT !.heard2 = [s \in Servers |-> 0]] : s28 \in now26}
-              now28 == {[s29 EXCEPT !.resent2 = [s \in Servers |-> 0]] : s29 \in now27}
-              IN UNION {LET all == s30.log2 \o s30.fresh2 IN LET upTo ==
-                [s \in Servers |-> Min(Last(s30.snapshot2, all), s30.match2[s] + Window)] IN LET
-              now29 == LET value2 == [s \in Servers \ {self} |-> IF s30.next2[s] <= s30.snapshot2.from
-                THEN [kind |-> InstallSnapshot, from |-> self, term |-> s30.term2, round |-> s30.round2,
-                snapshot |-> Behind(s30.snapshot2, all, s30.snapshot2.index)]
-                ELSE [kind |-> AppendEntries, from |-> self, term |-> s30.term2, previous |-> s30.next2[s] - 1,
-                previousTerm |-> TermAt(s30.snapshot2, all, s30.next2[s] - 1),
-                entries |-> Entries(s30.snapshot2, all, s30.next2[s], upTo[s]), commit |-> s30.commit2,
-                round |-> s30.round2]] IN UNION {{[s30 EXCEPT !.network2 =
-                [to \in Servers |-> [from \in Servers |-> IF (to \in DOMAIN value2 \ lost3 /\ from = value2[to].from)
-                /\ Len(s30.network2[to][from]) < Capacity THEN Append(s30.network2[to][from], value2[to])
-                ELSE s30.network2[to][from]]]]} : lost3 \in (IF Lossy THEN SUBSET (DOMAIN value2) ELSE {{}})}
-              IN {[s31 EXCEPT !.next2 = [s \in Servers |-> IF s \notin Servers \ {self} THEN s31.next2[s]
-                ELSE IF s31.next2[s] <= s31.snapshot2.from THEN s31.snapshot2.index + 1
-                ELSE Max(s31.next2[s], upTo[s] + 1)]] : s31 \in now29} : s30 \in now28} ELSE {s15} : s15 \in now13}
-                ELSE {s10} ELSE IF m.kind = AppendEntries THEN LET fits ==
-                (m.term = s10.term2 /\ m.previous >= s10.snapshot2.from /\ m.previous <= Last(s10.snapshot2, s10.log2))
-                /\ TermAt(s10.snapshot2, s10.log2, m.previous) = m.previousTerm
-                IN LET until == m.previous + Len(m.entries) IN LET
-              now32 == IF m.term = s10.term2 THEN LET
-              now30 == {[s10 EXCEPT !.role2 = Follower]}
-              now31 == {[s32 EXCEPT !.leader2 = m.from] : s32 \in now30}
-              IN {IF LeaseReads THEN [s33 EXCEPT !.promises2 = [s33.promises2 EXCEPT ![self] = @ \cup {m.from}]]
-                ELSE s33 : s33 \in now31} ELSE {s10}
-              now34 == UNION {IF fits THEN LET
-              now33 == {IF ~Holds(s34.snapshot2, s34.log2, m.previous, m.entries)
-                THEN [s34 EXCEPT !.log2 = Entries(s34.snapshot2, s34.log2, s34.snapshot2.from + 1, m.previous)
-                \o m.entries] ELSE s34}
-              IN {[s35 EXCEPT !.commit2 = Max(s35.commit2, Min(m.commit, until))] : s35 \in now33} ELSE {s34} :
-                s34 \in now32}
-              IN UNION {LET value3 == [s \in {m.from} |-> [kind |-> Appended, from |-> self, term |-> s36.term2,
-                fits |-> fits, round |-> m.round, index |-> IF fits THEN until
-                ELSE IF m.previous > Last(s36.snapshot2, s36.log2) THEN Last(s36.snapshot2, s36.log2) ELSE s36.commit2]]
-                IN UNION {{[s36 EXCEPT !.network2 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value3 \ lost4 /\ from = value3[to].from)
-                /\ Len(s36.network2[to][from]) < Capacity THEN Append(s36.network2[to][from], value3[to])
-                ELSE s36.network2[to][from]]]]} : lost4 \in (IF Lossy THEN SUBSET (DOMAIN value3) ELSE {{}})} :
-                s36 \in now34} ELSE IF m.kind = Appended THEN IF s10.role2 = Leader /\ m.term = s10.term2 THEN LET
-              now35 == {[s10 EXCEPT !.heard2[m.from] = Max(s10.heard2[m.from], m.round)]}
-              now36 == {IF LeaseReads THEN s37 ELSE s37 : s37 \in now35}
-              now41 == UNION {IF m.fits THEN LET
-              now37 == {[s38 EXCEPT !.match2[m.from] = Max(s38.match2[m.from], m.index)]}
-              IN UNION {LET all2 == s39.log2 \o s39.fresh2 IN LET index ==
-                ByQuorum([s39.match2 EXCEPT ![self] = Last(s39.snapshot2, s39.log2)], Members(s39.snapshot2, all2))
-                IN {IF index > s39.commit2 /\ TermAt(s39.snapshot2, all2, index) = s39.term2
-                THEN [s39 EXCEPT !.commit2 = index] ELSE s39} : s39 \in now37} ELSE IF m.round >= s38.resent2[m.from]
-                THEN LET
-              now38 == {[s38 EXCEPT !.round2 = s38.round2 + 1]}
-              now39 == {IF LeaseReads THEN s40 ELSE s40 : s40 \in now38}
-              now40 == {[s41 EXCEPT !.next2[m.from] = m.index + 1] : s41 \in now39}
-              IN {[s42 EXCEPT !.resent2[m.from] = s42.round2] : s42 \in now40} ELSE {s38} : s38 \in now36}
-              IN UNION {IF s43.next2[m.from] <= s43.snapshot2.from
-                \/ (m.fits /\ s43.match2[m.from] < s43.snapshot2.from)
-                \/ s43.next2[m.from] <= Min(Last(s43.snapshot2, s43.log2 \o s43.fresh2), s43.match2[m.from] + Window)
-                THEN LET all3 == s43.log2 \o s43.fresh2 IN LET upTo2 ==
-                [s \in Servers |-> Min(Last(s43.snapshot2, all3), s43.match2[s] + Window)] IN LET
-              now42 == LET value4 == [s \in {m.from} |-> IF s43.next2[s] <= s43.snapshot2.from
-                THEN [kind |-> InstallSnapshot, from |-> self, term |-> s43.term2, round |-> s43.round2,
-                snapshot |-> Behind(s43.snapshot2, all3, s43.snapshot2.index)]
-                ELSE [kind |-> AppendEntries, from |-> self, term |-> s43.term2, previous |-> s43.next2[s] - 1,
-                previousTerm |-> TermAt(s43.snapshot2, all3, s43.next2[s] - 1),
-                entries |-> Entries(s43.snapshot2, all3, s43.next2[s], upTo2[s]), commit |-> s43.commit2,
-                round |-> s43.round2]] IN UNION {{[s43 EXCEPT !.network2 =
-                [to \in Servers |-> [from \in Servers |-> IF (to \in DOMAIN value4 \ lost5 /\ from = value4[to].from)
-                /\ Len(s43.network2[to][from]) < Capacity THEN Append(s43.network2[to][from], value4[to])
-                ELSE s43.network2[to][from]]]]} : lost5 \in (IF Lossy THEN SUBSET (DOMAIN value4) ELSE {{}})}
-              IN {[s44 EXCEPT !.next2 = [s \in Servers |-> IF s \notin {m.from} THEN s44.next2[s]
-                ELSE IF s44.next2[s] <= s44.snapshot2.from THEN s44.snapshot2.index + 1
-                ELSE Max(s44.next2[s], upTo2[s] + 1)]] : s44 \in now42} ELSE {s43} : s43 \in now41} ELSE {s10}
-                ELSE IF m.kind = InstallSnapshot THEN IF m.term = s10.term2 THEN LET
-              now43 == {[s10 EXCEPT !.role2 = Follower]}
-              now44 == {[s45 EXCEPT !.leader2 = m.from] : s45 \in now43}
-              now45 == {IF LeaseReads THEN [s46 EXCEPT !.promises2 = [s46.promises2 EXCEPT ![self] = @ \cup {m.from}]]
-                ELSE s46 : s46 \in now44}
-              now50 == UNION {IF m.snapshot.index > s47.commit2 THEN LET
-              now46 == {[s47 EXCEPT !.log2 = IF m.snapshot.index < Last(s47.snapshot2, s47.log2)
-                /\ TermAt(s47.snapshot2, s47.log2, m.snapshot.index) = m.snapshot.term
-                THEN Entries(s47.snapshot2, s47.log2, m.snapshot.index + 1, Last(s47.snapshot2, s47.log2)) ELSE <<>>]}
-              now47 == {[s48 EXCEPT !.snapshot2 = m.snapshot] : s48 \in now46}
-              now48 == {[s49 EXCEPT !.commit2 = m.snapshot.index] : s49 \in now47}
-              now49 == {[s50 EXCEPT !.applied2 = m.snapshot.index] : s50 \in now48}
-              IN {[s51 EXCEPT !.machine2 = m.snapshot.machine] : s51 \in now49} ELSE {s47} : s47 \in now45}
-              IN UNION {UNION {{[s52 EXCEPT !.network2 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN [s \in {m.from} |->
-                [kind |-> Appended, from |-> self, term |-> s52.term2, fits |-> TRUE, round |-> m.round,
-                index |-> m.snapshot.index]] \ lost6 /\ from =
-                [s \in {m.from} |-> [kind |-> Appended, from |-> self, term |-> s52.term2, fits |-> TRUE,
-                round |-> m.round, index |-> m.snapshot.index]][to].from) /\ Len(s52.network2[to][from]) < Capacity
-                THEN Append(s52.network2[to][from], [s \in {m.from} |->
-                [kind |-> Appended, from |-> self, term |-> s52.term2, fits |-> TRUE, round |-> m.round,
-                index |-> m.snapshot.index]][to]) ELSE s52.network2[to][from]]]]} :
-                lost6 \in (IF Lossy THEN SUBSET (DOMAIN [s \in {m.from} |->
-                [kind |-> Appended, from |-> self, term |-> s52.term2, fits |-> TRUE, round |-> m.round,
-                index |-> m.snapshot.index]]) ELSE {{}})} : s52 \in now50} ELSE {s10} ELSE IF s10.role2 = Follower
-                /\ m.term = s10.term2 THEN LET
-              now51 == {[s10 EXCEPT !.role2 = Candidate]}
-              now52 == {[s53 EXCEPT !.leader2 = Nobody] : s53 \in now51}
-              now53 == {[s54 EXCEPT !.term2 = s54.term2 + 1] : s54 \in now52}
-              now54 == {[s55 EXCEPT !.ballot2 = s55.term2] : s55 \in now53}
-              now55 == {[s56 EXCEPT !.vote2 = self] : s56 \in now54}
-              now56 == {[s57 EXCEPT !.votes2 = {self}] : s57 \in now55}
-              IN UNION {LET value5 == [s \in Servers \ {self} |->
-                [kind |-> RequestVote, from |-> self, term |-> s58.term2, ballot |-> s58.ballot2, inSpite |-> TRUE,
-                last |-> Last(s58.snapshot2, s58.log2), lastTerm |-> LastTerm(s58.snapshot2, s58.log2)]]
-                IN UNION {{[s58 EXCEPT !.network2 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value5 \ lost7 /\ from = value5[to].from)
-                /\ Len(s58.network2[to][from]) < Capacity THEN Append(s58.network2[to][from], value5[to])
-                ELSE s58.network2[to][from]]]]} : lost7 \in (IF Lossy THEN SUBSET (DOMAIN value5) ELSE {{}})} :
-                s58 \in now56} ELSE {s10} : s10 \in now8} : s3 \in now} :
-                from2 \in {s \in Servers : s2.network2[self][s] # <<>>}} :
-                s2 \in {[network2 |-> network, term2 |-> term, vote2 |-> vote, role2 |-> role, leader2 |-> leader,
-                reads2 |-> reads, log2 |-> log, fresh2 |-> fresh, promiseRead |-> <<0, 0>>, promises2 |-> promises,
-                votes2 |-> votes, ballot2 |-> ballot, handing2 |-> handing, first2 |-> first, next2 |-> next,
-                match2 |-> match, heard2 |-> heard, resent2 |-> resent, commit2 |-> commit, round2 |-> round,
-                snapshot2 |-> snapshot, applied2 |-> applied, machine2 |-> machine]}}) {
-            network := now57.network2 || promises := now57.promises2 || leader := now57.leader2 || term := now57.term2
-                  || vote := now57.vote2 || log := now57.log2 || snapshot := now57.snapshot2 || machine :=
-                  now57.machine2 || role := now57.role2 || ballot := now57.ballot2 || votes := now57.votes2 || fresh :=
-                  now57.fresh2 || next := now57.next2 || match := now57.match2 || first := now57.first2 || round :=
-                  now57.round2 || heard := now57.heard2 || resent := now57.resent2 || reads := now57.reads2 || handing
-                  := now57.handing2 || commit := now57.commit2 || applied := now57.applied2;
+          \* Handle one message from another server. The last branch handles `TimeoutNow`.
+          \* Read inbox[self] via Inbox
+          with (from2 \in {s \in Servers : network[self][s] # <<>>}) {
+            \* This step would nest too deeply for pcal.trans, so an expression computes the set of its
+            \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
+            \* a record to the next one, or to a set of records if it can choose or block.
+            with (new \in
+                  LET \* Macro Join: Steps down to follower in a newer term. A deposed leader persists the entries that
+                      \* it has already sent.
+                      Join(state, newer) ==
+                        LET state2 == [state EXCEPT
+                                        !.term = newer,
+                                        !.vote = Nobody,
+                                        !.role = Follower,
+                                        !.leader = Nobody,
+                                        !.reads = <<>>]
+                        IN IF state.fresh # <<>> THEN [state2 EXCEPT !.log = state.log \o state.fresh, !.fresh = <<>>]
+                           ELSE state2
+
+                      \* A read of `promise` via the mapping macro Promise.
+                      \* The follower's side of a read lease. A write promises the given leader not to vote or campaign
+                      \* for a while. A read yields TRUE if all promises have expired, which can happen at any time.
+                      \* Promises survive a crash.
+                      ReadPromise(state) ==
+                        (IF LeaseReads THEN {[state EXCEPT !.promiseRead = FALSE]} ELSE {})
+                        \cup {[state EXCEPT !.promises[self] = {}, !.promiseRead = TRUE]}
+
+                      \* A write of `send` via the mapping macro Post.
+                      \* The sending side of the network. A write maps each recipient to its message. A full link drops
+                      \* the message, and with `Lossy` any link may.
+                      WritePost(state, value) ==
+                        {[state EXCEPT
+                           !.network = [to \in Servers |->
+                                         [from \in Servers |->
+                                           IF /\ to \in DOMAIN value \ lost
+                                              /\ from = value[to].from
+                                              /\ Len(state.network[to][from]) < Capacity
+                                           THEN Append(state.network[to][from], value[to])
+                                           ELSE state.network[to][from]]]]
+                         : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+
+                      \* Macro HandleRequestVote: Grants a vote or pre-vote if the candidate's log is up to date and no
+                      \* lease promise forbids it. A pre-vote changes no persistent state, and is granted only by a
+                      \* server that knows of no leader.
+                      HandleRequestVote(state, m) ==
+                        LET afterReadPromise == ReadPromise(state)
+                        IN UNION {LET free == state2.promiseRead
+                                      granted == /\ \/ m.lastTerm > LastTerm(state.snapshot, state.log)
+                                                    \/ /\ m.lastTerm = LastTerm(state.snapshot, state.log)
+                                                       /\ m.last >= Last(state.snapshot, state.log)
+                                                 /\ m.term = state.term
+                                                 /\ IF m.ballot > state.term THEN state.leader = Nobody
+                                                    ELSE state.vote \in {Nobody, m.from}
+                                                 /\ free \/ m.inSpite
+                                      state3 == IF granted /\ m.ballot = state.term THEN [state2 EXCEPT !.vote = m.from]
+                                                ELSE state2
+                                  IN \* A rejection is sent only to a candidate with a stale term, which learns the
+                                     \* current term from it.
+                                     IF granted \/ m.term < state.term THEN
+                                       WritePost(state3,
+                                                 [s \in {m.from} |->
+                                                   [kind |-> Vote, from |-> self, term |-> state.term,
+                                                    ballot |-> m.ballot, granted |-> granted]])
+                                     ELSE {state3}
+                                  : state2 \in afterReadPromise}
+
+                      \* Macro AskForVotes: Requests votes: a pre-vote if `ballot` is greater than `term`, and a real
+                      \* election if they are equal. `wanted`, sent as `inSpite`, marks an election for a leadership
+                      \* transfer, which overrides lease promises.
+                      AskForVotes(state, wanted) ==
+                        WritePost([state EXCEPT !.votes = {self}],
+                                  [s \in Servers \ {self} |->
+                                    [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
+                                     inSpite |-> wanted, last |-> Last(state.snapshot, state.log),
+                                     lastTerm |-> LastTerm(state.snapshot, state.log)]])
+
+                      \* Macro StartElection
+                      StartElection(state, wanted) ==
+                        LET state2 == [state EXCEPT !.role = Candidate, !.leader = Nobody, !.term = state.term + 1]
+                            states == {[state2 EXCEPT !.ballot = state2.term, !.vote = self]}
+                        IN UNION {AskForVotes(state3, wanted) : state3 \in states}
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in Servers |-> Min(Last(state.snapshot, all), state.match[s] + Window)]
+                            afterWritePost ==
+                              WritePost(state,
+                                        [s \in to2 |->
+                                          IF state.next[s] <= state.snapshot.from
+                                          THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                                round |-> state.round,
+                                                snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                          ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                                previous |-> state.next[s] - 1,
+                                                previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                                entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                                commit |-> state.commit, round |-> state.round]])
+                        IN {[state2 EXCEPT
+                              !.next = [s \in Servers |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterWritePost}
+
+                      \* Macro Lead: Becomes the leader and appends a no-op entry, whose commit also commits the entries
+                      \* of earlier terms.
+                      Lead(state) ==
+                        LET state2 == [state EXCEPT
+                                        !.role = Leader,
+                                        !.leader = self,
+                                        !.handing = FALSE,
+                                        !.first = Last(state.snapshot, state.log) + 1,
+                                        !.fresh = <<[term |-> state.term,
+                                                     members |-> Members(state.snapshot, state.log),
+                                                     request |-> NoRequest]>>]
+                            states == {[state2 EXCEPT
+                                         !.next = [s \in Servers |-> state2.first],
+                                         !.match = [s \in Servers |-> 0],
+                                         !.heard = [s \in Servers |-> 0],
+                                         !.resent = [s \in Servers |-> 0]]}
+                        IN UNION {Replicate(state3, Servers \ {self}) : state3 \in states}
+
+                      \* Macro HandleVote: Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted
+                      \* in the previous term, from being counted as a vote.
+                      HandleVote(state, m) ==
+                        IF state.role = Candidate /\ m.granted /\ m.term = state.term /\ m.ballot = state.ballot THEN
+                          LET states == {[state EXCEPT !.votes = state.votes \cup {m.from}]}
+                          IN UNION {IF IsQuorum(state2.votes, Members(state.snapshot, state.log)) THEN
+                                      IF state.ballot > state.term THEN StartElection(state2, FALSE) ELSE Lead(state2)
+                                    ELSE {state2}
+                                    : state2 \in states}
+                        ELSE {state}
+
+                      \* Macro FollowLeader
+                      FollowLeader(state, m) ==
+                        LET state2 == [state EXCEPT !.role = Follower, !.leader = m.from]
+                        IN IF LeaseReads THEN
+                             \* Write promise via Promise
+                             [state2 EXCEPT !.promises = [state.promises EXCEPT ![self] = @ \cup {m.from}]]
+                           ELSE state2
+
+                      \* Macro HandleAppendEntries: `fits` is the consistency check on prevLogIndex (`previous`) and
+                      \* prevLogTerm. If it fails, the response's `index` is a hint: the leader should resume after that
+                      \* entry.
+                      HandleAppendEntries(state, m) ==
+                        LET fits == /\ m.term = state.term
+                                    /\ m.previous >= state.snapshot.from
+                                    /\ m.previous <= Last(state.snapshot, state.log)
+                                    /\ TermAt(state.snapshot, state.log, m.previous) = m.previousTerm
+                            until == m.previous + Len(m.entries)
+                            state2 == IF m.term = state.term THEN FollowLeader(state, m) ELSE state
+                            states == {IF fits THEN
+                                         LET state3 == IF ~Holds(state.snapshot, state.log, m.previous, m.entries) THEN
+                                                         [state2 EXCEPT
+                                                           !.log = Entries(state.snapshot, state.log,
+                                                                           state.snapshot.from + 1, m.previous)
+                                                                   \o m.entries]
+                                                       ELSE state2
+                                         IN [state3 EXCEPT !.commit = Max(state.commit, Min(m.commit, until))]
+                                       ELSE state2}
+                        IN UNION {WritePost(state3,
+                                            [s \in {m.from} |->
+                                              [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
+                                               round |-> m.round,
+                                               index |-> IF fits THEN until
+                                                         ELSE IF m.previous > Last(state.snapshot, state3.log)
+                                                         THEN Last(state.snapshot, state3.log)
+                                                         ELSE state3.commit]])
+                                  : state3 \in states}
+
+                      \* Macro Commit: Advances the commit index to the greatest index that a quorum has on disk. The
+                      \* leader counts only its own persisted entries. Only an entry of the current term is committed by
+                      \* counting replicas, because an election could still overwrite an entry of an earlier term
+                      \* (figure 8 of the paper).
+                      Commit(state) ==
+                        LET all == state.log \o state.fresh
+                            index == ByQuorum([state.match EXCEPT ![self] = Last(state.snapshot, state.log)],
+                                              Members(state.snapshot, all))
+                        IN IF index > state.commit /\ TermAt(state.snapshot, all, index) = state.term THEN
+                             [state EXCEPT !.commit = index]
+                           ELSE state
+
+                      \* Macro BeginRound: Starts a new heartbeat round. Messages carry the round number and responses
+                      \* echo it, so the leader can tell that a response is to a message sent after this point.
+                      BeginRound(state) == [state EXCEPT !.round = state.round + 1]
+
+                      \* Macro HandleAppended: Handles the response to `AppendEntries` or `InstallSnapshot`. A follower
+                      \* that rejects one message also rejects all messages pipelined behind it. To retransmit only
+                      \* once, the leader starts a new round and ignores rejections from earlier rounds. Links are FIFO,
+                      \* so only a rejection from that round or a later one means that the retransmission failed.
+                      HandleAppended(state, m) ==
+                        IF state.role = Leader /\ m.term = state.term THEN
+                          LET state2 == [state EXCEPT !.heard[m.from] = Max(state.heard[m.from], m.round)]
+                              states == {IF m.fits THEN
+                                           Commit([state2 EXCEPT !.match[m.from] = Max(state.match[m.from], m.index)])
+                                         ELSE IF m.round >= state.resent[m.from] THEN
+                                           LET state3 == BeginRound(state2)
+                                           IN [state3 EXCEPT
+                                                !.next[m.from] = m.index + 1,
+                                                !.resent[m.from] = state3.round]
+                                         ELSE state2}
+                          IN UNION {IF \/ state3.next[m.from] <= state.snapshot.from
+                                       \/ m.fits /\ state3.match[m.from] < state.snapshot.from
+                                       \/ state3.next[m.from]
+                                          <= Min(Last(state.snapshot, state.log \o state.fresh),
+                                                 state3.match[m.from] + Window)
+                                    THEN
+                                      Replicate(state3, {m.from})
+                                    ELSE {state3}
+                                    : state3 \in states}
+                        ELSE {state}
+
+                      \* Macro HandleInstallSnapshot
+                      HandleInstallSnapshot(state, m) ==
+                        IF m.term = state.term THEN
+                          LET state2 == FollowLeader(state, m)
+                              state3 == IF m.snapshot.index > state.commit THEN
+                                          [state2 EXCEPT
+                                            !.log = IF /\ m.snapshot.index < Last(state.snapshot, state.log)
+                                                       /\ TermAt(state.snapshot, state.log, m.snapshot.index)
+                                                          = m.snapshot.term
+                                                    THEN Entries(state.snapshot, state.log, m.snapshot.index + 1,
+                                                                 Last(state.snapshot, state.log))
+                                                    ELSE <<>>,
+                                            !.snapshot = m.snapshot,
+                                            !.commit = m.snapshot.index,
+                                            !.applied = m.snapshot.index,
+                                            !.machine = m.snapshot.machine]
+                                        ELSE state2
+                          IN WritePost(state3,
+                                       [s \in {m.from} |->
+                                         [kind |-> Appended, from |-> self, term |-> state.term, fits |-> TRUE,
+                                          round |-> m.round, index |-> m.snapshot.index]])
+                        ELSE {state}
+
+                  IN LET old == [network |-> network, term |-> term, vote |-> vote, role |-> role, leader |-> leader,
+                                 reads |-> reads, log |-> log, fresh |-> fresh, promiseRead |-> FALSE,
+                                 promises |-> promises, votes |-> votes, ballot |-> ballot, handing |-> handing,
+                                 first |-> first, next |-> next, match |-> match, heard |-> heard, resent |-> resent,
+                                 commit |-> commit, round |-> round, snapshot |-> snapshot, applied |-> applied,
+                                 machine |-> machine]
+                         m == Head(network[self][from2])
+                         state == [old EXCEPT !.network[self][from2] = Tail(network[self][from2])]
+                         afterJoin == {IF m.term > term THEN Join(state, m.term) ELSE state}
+                     IN UNION {IF m.kind = RequestVote THEN HandleRequestVote(state2, m)
+                               ELSE IF m.kind = Vote THEN HandleVote(state2, m)
+                               ELSE IF m.kind = AppendEntries THEN HandleAppendEntries(state2, m)
+                               ELSE IF m.kind = Appended THEN HandleAppended(state2, m)
+                               ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
+                               ELSE IF state2.role = Follower /\ m.term = state2.term THEN StartElection(state2, TRUE)
+                               ELSE {state2}
+                               : state2 \in afterJoin}) {
+              network := new.network || promises := new.promises || leader := new.leader || term := new.term
+              || vote := new.vote || log := new.log || snapshot := new.snapshot || machine := new.machine
+              || role := new.role || ballot := new.ballot || votes := new.votes || fresh := new.fresh
+              || next := new.next || match := new.match || first := new.first || round := new.round
+              || heard := new.heard || resent := new.resent || reads := new.reads || handing := new.handing
+              || commit := new.commit || applied := new.applied;
+            };
           };
         } or {
-          with (now77 \in LET
-              now58 == UNION {IF s59.role3 # Leader THEN {s59} ELSE {} :
-                s59 \in {[timeouts2 |-> timeouts, promiseRead2 |-> <<0, 0>>, promises3 |-> promises, role3 |-> role,
-                leader3 |-> leader, ballot3 |-> ballot, votes3 |-> votes, network3 |-> network, term3 |-> term,
-                vote3 |-> vote]}}
-              now59 == UNION {IF self \in Members(snapshot, log) THEN {s60} ELSE {} : s60 \in now58}
-              now60 == UNION {IF s61.timeouts2 > 0 THEN {s61} ELSE {} : s61 \in now59}
-              now61 == {[s62 EXCEPT !.timeouts2 = s62.timeouts2 - 1] : s62 \in now60}
-              now62 == UNION {IF TRUE THEN {s63} ELSE {} : s63 \in now61}
-              now65 == UNION {(LET
-              now63 == IF LeaseReads THEN {s64} ELSE {}
-              IN {[s65 EXCEPT !.promiseRead2 = <<1, FALSE>>] : s65 \in now63}) \cup (LET
-              now64 == {[s64 EXCEPT !.promises3[self] = {}]}
-              IN {[s66 EXCEPT !.promiseRead2 = <<1, TRUE>>] : s66 \in now64}) : s64 \in now62}
-              now66 == UNION {IF s67.promiseRead2[2] THEN {s67} ELSE {} : s67 \in now65}
-              IN UNION {IF PreVote THEN LET
-              now67 == {[s68 EXCEPT !.role3 = Candidate]}
-              now68 == {[s69 EXCEPT !.leader3 = Nobody] : s69 \in now67}
-              now69 == {[s70 EXCEPT !.ballot3 = s70.term3 + 1] : s70 \in now68}
-              now70 == {[s71 EXCEPT !.votes3 = {self}] : s71 \in now69}
-              IN UNION {LET value6 == [s \in Servers \ {self} |->
-                [kind |-> RequestVote, from |-> self, term |-> s72.term3, ballot |-> s72.ballot3, inSpite |-> FALSE,
-                last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]]
-                IN UNION {{[s72 EXCEPT !.network3 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value6 \ lost8 /\ from = value6[to].from)
-                /\ Len(s72.network3[to][from]) < Capacity THEN Append(s72.network3[to][from], value6[to])
-                ELSE s72.network3[to][from]]]]} : lost8 \in (IF Lossy THEN SUBSET (DOMAIN value6) ELSE {{}})} :
-                s72 \in now70} ELSE LET
-              now71 == {[s68 EXCEPT !.role3 = Candidate]}
-              now72 == {[s73 EXCEPT !.leader3 = Nobody] : s73 \in now71}
-              now73 == {[s74 EXCEPT !.term3 = s74.term3 + 1] : s74 \in now72}
-              now74 == {[s75 EXCEPT !.ballot3 = s75.term3] : s75 \in now73}
-              now75 == {[s76 EXCEPT !.vote3 = self] : s76 \in now74}
-              now76 == {[s77 EXCEPT !.votes3 = {self}] : s77 \in now75}
-              IN UNION {LET value7 == [s \in Servers \ {self} |->
-                [kind |-> RequestVote, from |-> self, term |-> s78.term3, ballot |-> s78.ballot3, inSpite |-> FALSE,
-                last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]]
-                IN UNION {{[s78 EXCEPT !.network3 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value7 \ lost9 /\ from = value7[to].from)
-                /\ Len(s78.network3[to][from]) < Capacity THEN Append(s78.network3[to][from], value7[to])
-                ELSE s78.network3[to][from]]]]} : lost9 \in (IF Lossy THEN SUBSET (DOMAIN value7) ELSE {{}})} :
-                s78 \in now76} : s68 \in now66}) {
-            network := now77.network3 || timeouts := now77.timeouts2 || promises := now77.promises3 || leader :=
-                  now77.leader3 || term := now77.term3 || vote := now77.vote3 || role := now77.role3 || ballot :=
-                  now77.ballot3 || votes := now77.votes3;
+          \* Election timeout: start a pre-vote or an election, once any lease promise has expired.
+          await role # Leader;
+          await self \in Members(snapshot, log);
+          \* Read election via Sometimes
+          await timeouts > 0;
+          timeouts := timeouts - 1;
+          \* Read promise via Promise
+          promises[self] := {};
+          if (PreVote) {
+            role := Candidate;
+            leader := Nobody;
+            ballot := term + 1;
+            \* Macro AskForVotes(FALSE)
+            votes := {self};
+            \* Write send via Post
+            with (value = [s \in Servers \ {self} |->
+                            [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> FALSE,
+                             last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]];
+                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+              network := [to \in Servers |->
+                           [from \in Servers |->
+                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
+                             THEN Append(network[to][from], value[to])
+                             ELSE network[to][from]]];
+            };
+          } else {
+            \* Macro StartElection(FALSE)
+            role := Candidate;
+            leader := Nobody;
+            term := term + 1;
+            ballot := term;
+            vote := self;
+            \* Macro AskForVotes(wanted)
+            votes := {self};
+            \* Write send via Post
+            with (value = [s \in Servers \ {self} |->
+                            [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> FALSE,
+                             last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]];
+                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+              network := [to \in Servers |->
+                           [from \in Servers |->
+                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
+                             THEN Append(network[to][from], value[to])
+                             ELSE network[to][from]]];
+            };
           };
         } or {
-          with (now85 \in LET
-              now78 == UNION {IF role = Leader THEN {s79} ELSE {} :
-                s79 \in {[heartbeats2 |-> heartbeats, round3 |-> round, network4 |-> network, next3 |-> next]}}
-              now79 == UNION {IF s80.heartbeats2 > 0 THEN {s80} ELSE {} : s80 \in now78}
-              now80 == {[s81 EXCEPT !.heartbeats2 = s81.heartbeats2 - 1] : s81 \in now79}
-              now81 == UNION {IF TRUE THEN {s82} ELSE {} : s82 \in now80}
-              now83 == UNION {IF LeaseReads THEN LET
-              now82 == {[s83 EXCEPT !.round3 = s83.round3 + 1]}
-              IN {IF LeaseReads THEN s84 ELSE s84 : s84 \in now82} ELSE {s83} : s83 \in now81}
-              IN UNION {LET all4 == log \o fresh IN LET upTo3 ==
-                [s \in Servers |-> Min(Last(snapshot, all4), match[s] + Window)] IN LET
-              now84 == LET value8 == [s \in Servers \ {self} |-> IF s85.next3[s] <= snapshot.from
-                THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> s85.round3,
-                snapshot |-> Behind(snapshot, all4, snapshot.index)]
-                ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> s85.next3[s] - 1,
-                previousTerm |-> TermAt(snapshot, all4, s85.next3[s] - 1),
-                entries |-> Entries(snapshot, all4, s85.next3[s], upTo3[s]), commit |-> commit, round |-> s85.round3]]
-                IN UNION {{[s85 EXCEPT !.network4 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value8 \ lost10 /\ from = value8[to].from)
-                /\ Len(s85.network4[to][from]) < Capacity THEN Append(s85.network4[to][from], value8[to])
-                ELSE s85.network4[to][from]]]]} : lost10 \in (IF Lossy THEN SUBSET (DOMAIN value8) ELSE {{}})}
-              IN {[s86 EXCEPT !.next3 = [s \in Servers |-> IF s \notin Servers \ {self} THEN s86.next3[s]
-                ELSE IF s86.next3[s] <= snapshot.from THEN snapshot.index + 1 ELSE Max(s86.next3[s], upTo3[s] + 1)]] :
-                s86 \in now84} : s85 \in now83}) {
-            network := now85.network4 || heartbeats := now85.heartbeats2 || next := now85.next3 || round :=
-                  now85.round3;
+          \* Send a heartbeat.
+          await role = Leader;
+          \* Read heartbeat via Sometimes
+          await heartbeats > 0;
+          heartbeats := heartbeats - 1;
+          if (LeaseReads) {
+            \* Macro BeginRound()
+            round := round + 1;
+          };
+          \* Macro Replicate(Servers \ {self})
+          with (all = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all), match[s] + Window)]) {
+            \* Write send via Post
+            with (value = [s \in Servers \ {self} |->
+                            IF next[s] <= snapshot.from
+                            THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                  snapshot |-> Behind(snapshot, all, snapshot.index)]
+                            ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
+                                  previousTerm |-> TermAt(snapshot, all, next[s] - 1),
+                                  entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
+                                  round |-> round]];
+                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+              network := [to \in Servers |->
+                           [from \in Servers |->
+                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
+                             THEN Append(network[to][from], value[to])
+                             ELSE network[to][from]]];
+            };
+            next := [s \in Servers |->
+                      IF s \notin Servers \ {self} THEN next[s]
+                      ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                      ELSE Max(next[s], upTo[s] + 1)];
           };
         } or {
-          with (now93 \in LET
-              now86 == UNION {IF s87.requests2[self] # <<>> THEN {s87} ELSE {} :
-                s87 \in {[requests2 |-> requests, fresh3 |-> fresh, round4 |-> round, reads3 |-> reads,
-                network5 |-> network, next4 |-> next, replies2 |-> replies]}}
-              IN UNION {LET all5 == s88.requests2[self] IN LET
-              now87 == {[s88 EXCEPT !.requests2[self] = <<>>]}
-              IN UNION {LET batch == all5 IN IF role = Leader THEN LET writes == SelectSeq(batch, IsWrite)
-                IN LET gets == SelectSeq(batch, IsRead) IN LET members == Members(snapshot, log \o s89.fresh3)
-                IN UNION {LET leads == ~handing /\ IsQuorum({self} \cup servers, members) IN LET
-              now88 == {[s89 EXCEPT !.fresh3 = s89.fresh3 \o [i \in 1..Len(writes) |->
-                [term |-> term, members |-> members, request |-> writes[i]]]]}
-              now91 == UNION {IF gets # <<>> THEN LET
-              now90 == IF ~leads THEN LET
-              now89 == {[s90 EXCEPT !.round4 = s90.round4 + 1]}
-              IN {IF LeaseReads THEN s91 ELSE s91 : s91 \in now89} ELSE {s90}
-              IN {[s92 EXCEPT !.reads3 = Append(s92.reads3, [round |-> IF leads THEN 0 ELSE s92.round4,
-                from |-> Max(commit, first), requests |-> gets])] : s92 \in now90} ELSE {s90} : s90 \in now88}
-              IN UNION {IF writes # <<>> \/ ~leads THEN LET all6 == log \o s93.fresh3
-                IN LET upTo4 == [s \in Servers |-> Min(Last(snapshot, all6), match[s] + Window)] IN LET
-              now92 == LET value9 == [s \in Servers \ {self} |-> IF s93.next4[s] <= snapshot.from
-                THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> s93.round4,
-                snapshot |-> Behind(snapshot, all6, snapshot.index)]
-                ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> s93.next4[s] - 1,
-                previousTerm |-> TermAt(snapshot, all6, s93.next4[s] - 1),
-                entries |-> Entries(snapshot, all6, s93.next4[s], upTo4[s]), commit |-> commit, round |-> s93.round4]]
-                IN UNION {{[s93 EXCEPT !.network5 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value9 \ lost11 /\ from = value9[to].from)
-                /\ Len(s93.network5[to][from]) < Capacity THEN Append(s93.network5[to][from], value9[to])
-                ELSE s93.network5[to][from]]]]} : lost11 \in (IF Lossy THEN SUBSET (DOMAIN value9) ELSE {{}})}
-              IN {[s94 EXCEPT !.next4 = [s \in Servers |-> IF s \notin Servers \ {self} THEN s94.next4[s]
-                ELSE IF s94.next4[s] <= snapshot.from THEN snapshot.index + 1 ELSE Max(s94.next4[s], upTo4[s] + 1)]] :
-                s94 \in now92} ELSE {s93} : s93 \in now91} : servers \in SUBSET {s \in Servers : self \in promises[s]}}
-                ELSE ({[s89 EXCEPT !.replies2 = [client \in Clients |-> LET mine ==
-                {i \in 1..Len([i2 \in 1..Len(batch) |-> RedirectFor(batch[i2], leader)]) :
-                [i2 \in 1..Len(batch) |-> RedirectFor(batch[i2], leader)][i].client = client} IN IF mine # {}
-                /\ Len(s89.replies2[client]) < Capacity THEN Append(s89.replies2[client],
-                [i2 \in 1..Len(batch) |-> RedirectFor(batch[i2], leader)][CHOOSE i \in mine : \A other \in mine :
-                other <= i]) ELSE s89.replies2[client]]]}) \cup (IF Lossy THEN {s89} ELSE {}) : s89 \in now87} :
-                s88 \in now86}) {
-            network := now93.network5 || requests := now93.requests2 || replies := now93.replies2 || fresh :=
-                  now93.fresh3 || next := now93.next4 || round := now93.round4 || reads := now93.reads3;
+          \* Handle all queued client requests.
+          \* Read requests[self] via Queued
+          await requests[self] # <<>>;
+          with (batch = requests[self]) {
+            requests[self] := <<>>;
+            \* Macro HandleRequests(batch)
+            if (role = Leader) {
+              with (writes = SelectSeq(batch, IsWrite);
+                    gets = SelectSeq(batch, IsRead);
+                    members = Members(snapshot, log \o fresh)) {
+                \* Read promised via Promised
+                with (servers \in SUBSET {s \in Servers : self \in promises[s]};
+                      leads = ~handing /\ IsQuorum({self} \cup servers, members)) {
+                  fresh := fresh
+                           \o [i \in 1..Len(writes) |-> [term |-> term, members |-> members, request |-> writes[i]]];
+                  if (gets # <<>>) {
+                    if (~leads) {
+                      \* Macro BeginRound()
+                      round := round + 1;
+                    };
+                    reads := Append(reads,
+                                    [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first),
+                                     requests |-> gets]);
+                  };
+                  if (writes # <<>> \/ ~leads) {
+                    \* Macro Replicate(Servers \ {self})
+                    with (all = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all), match[s] + Window)]) {
+                      \* Write send via Post
+                      with (value = [s \in Servers \ {self} |->
+                                      IF next[s] <= snapshot.from
+                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                            previous |-> next[s] - 1,
+                                            previousTerm |-> TermAt(snapshot, all, next[s] - 1),
+                                            entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
+                                            round |-> round]];
+                            lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                        network := [to \in Servers |->
+                                     [from \in Servers |->
+                                       IF /\ to \in DOMAIN value \ lost
+                                          /\ from = value[to].from
+                                          /\ Len(network[to][from]) < Capacity
+                                       THEN Append(network[to][from], value[to])
+                                       ELSE network[to][from]]];
+                      };
+                      next := [s \in Servers |->
+                                IF s \notin Servers \ {self} THEN next[s]
+                                ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                                ELSE Max(next[s], upTo[s] + 1)];
+                    };
+                  };
+                };
+              };
+            } else {
+              \* Write answer via Told
+              with (value = [i \in 1..Len(batch) |-> RedirectFor(batch[i], leader)]) {
+                either {
+                  replies := [client \in Clients |->
+                               LET mine == {i \in 1..Len(value) : value[i].client = client}
+                               IN IF mine # {} /\ Len(replies[client]) < Capacity
+                                  THEN Append(replies[client],
+                                              value[CHOOSE i \in mine : \A other \in mine : other <= i])
+                                  ELSE replies[client]];
+                } or {
+                  await Lossy;
+                };
+              };
+            };
           };
         } or {
-          with (now97 \in LET
-              now94 == UNION {IF s95.fresh4 # <<>> THEN {s95} ELSE {} :
-                s95 \in {[log3 |-> log, fresh4 |-> fresh, commit3 |-> commit]}}
-              now95 == {[s96 EXCEPT !.log3 = s96.log3 \o s96.fresh4] : s96 \in now94}
-              now96 == {[s97 EXCEPT !.fresh4 = <<>>] : s97 \in now95}
-              IN UNION {LET all7 == s98.log3 \o s98.fresh4 IN LET index2 ==
-                ByQuorum([match EXCEPT ![self] = Last(snapshot, s98.log3)], Members(snapshot, all7))
-                IN {IF index2 > s98.commit3 /\ TermAt(snapshot, all7, index2) = term
-                THEN [s98 EXCEPT !.commit3 = index2] ELSE s98} : s98 \in now96}) {
-            log := now97.log3 || fresh := now97.fresh4 || commit := now97.commit3;
+          \* Persist the leader's unstable entries, in parallel with their replication.
+          await fresh # <<>>;
+          log := log \o fresh;
+          fresh := <<>>;
+          \* Macro Commit()
+          with (all = log \o fresh;
+                index = ByQuorum([match EXCEPT ![self] = Last(snapshot, log)], Members(snapshot, all))) {
+            if (index > commit /\ TermAt(snapshot, all, index) = term) {
+              commit := index;
+            };
           };
         } or {
-          with (now101 \in LET
-              now98 == UNION {IF s99.applied3 < commit THEN {s99} ELSE {} :
-                s99 \in {[machine3 |-> machine, applied3 |-> applied, replies3 |-> replies]}}
-              IN UNION {LET done == Entries(snapshot, log \o fresh, s100.applied3 + 1,
-                Min(commit, s100.applied3 + Batch)) IN LET
-              now99 == {[s100 EXCEPT !.machine3 = CarryOutAll(s100.machine3, s100.applied3 + 1, done)]}
-              now100 == {[s101 EXCEPT !.applied3 = s101.applied3 + Len(done)] : s101 \in now99}
-              IN UNION {LET served == SelectSeq(done, HasRequest) IN IF role = Leader /\ served # <<>>
-                THEN LET value10 == [i \in 1..Len(served) |->
-                AnswerFor(s102.machine3, s102.applied3, served[i].request)]
-                IN ({[s102 EXCEPT !.replies3 = [client \in Clients |-> LET mine ==
-                {i \in 1..Len(value10) : value10[i].client = client} IN IF mine # {}
-                /\ Len(s102.replies3[client]) < Capacity THEN
-                Append(s102.replies3[client], value10[CHOOSE i \in mine : \A other \in mine : other <= i])
-                ELSE s102.replies3[client]]]}) \cup (IF Lossy THEN {s102} ELSE {}) ELSE {s102} : s102 \in now100} :
-                s100 \in now98}) {
-            replies := now101.replies3 || machine := now101.machine3 || applied := now101.applied3;
+          \* Apply a batch of committed entries. The leader replies to their clients.
+          await applied < commit;
+          with (done = Entries(snapshot, log \o fresh, applied + 1, Min(commit, applied + Batch))) {
+            machine := CarryOutAll(machine, applied + 1, done);
+            applied := applied + Len(done);
+            with (served = SelectSeq(done, HasRequest)) {
+              if (role = Leader /\ served # <<>>) {
+                \* Write answer via Told
+                with (value = [i \in 1..Len(served) |-> AnswerFor(machine, applied, served[i].request)]) {
+                  either {
+                    replies := [client \in Clients |->
+                                 LET mine == {i \in 1..Len(value) : value[i].client = client}
+                                 IN IF mine # {} /\ Len(replies[client]) < Capacity
+                                    THEN Append(replies[client],
+                                                value[CHOOSE i \in mine : \A other \in mine : other <= i])
+                                    ELSE replies[client]];
+                  } or {
+                    await Lossy;
+                  };
+                };
+              };
+            };
           };
         } or {
-          with (now106 \in LET
-              now102 == UNION {IF s103.reads4 # <<>> THEN {s103} ELSE {} :
-                s103 \in {[reads4 |-> reads, replies4 |-> replies]}}
-              IN UNION {LET read == Head(s104.reads4) IN LET
-              now103 == IF ByQuorum([heard EXCEPT ![self] = round], Members(snapshot, log \o fresh)) >= read.round
-                THEN {s104} ELSE {}
-              now104 == UNION {IF applied >= read.from THEN {s105} ELSE {} : s105 \in now103}
-              now105 == {[s106 EXCEPT !.reads4 = Tail(s106.reads4)] : s106 \in now104}
-              IN UNION {LET value11 == [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])]
-                IN ({[s107 EXCEPT !.replies4 = [client \in Clients |-> LET mine ==
-                {i \in 1..Len(value11) : value11[i].client = client} IN IF mine # {}
-                /\ Len(s107.replies4[client]) < Capacity THEN
-                Append(s107.replies4[client], value11[CHOOSE i \in mine : \A other \in mine : other <= i])
-                ELSE s107.replies4[client]]]}) \cup (IF Lossy THEN {s107} ELSE {}) : s107 \in now105} :
-                s104 \in now102}) {
-            replies := now106.replies4 || reads := now106.reads4;
+          \* Answer the oldest batch of reads, once its round is confirmed and its read index is applied. A lease read
+          \* has round 0, so it needs no confirmation.
+          await reads # <<>>;
+          with (read = Head(reads)) {
+            await ByQuorum([heard EXCEPT ![self] = round], Members(snapshot, log \o fresh)) >= read.round;
+            await applied >= read.from;
+            reads := Tail(reads);
+            \* Write answer via Told
+            with (value = [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])]) {
+              either {
+                replies := [client \in Clients |->
+                             LET mine == {i \in 1..Len(value) : value[i].client = client}
+                             IN IF mine # {} /\ Len(replies[client]) < Capacity
+                                THEN Append(replies[client], value[CHOOSE i \in mine : \A other \in mine : other <= i])
+                                ELSE replies[client]];
+              } or {
+                await Lossy;
+              };
+            };
           };
         } or {
-          with (now110 \in LET
-              now107 == UNION {IF applied - s108.snapshot3.from > 2 * Keep /\ applied <= Last(s108.snapshot3, s108.log4)
-                THEN {s108} ELSE {} : s108 \in {[snapshot3 |-> snapshot, log4 |-> log, next5 |-> next]}}
-              now109 == UNION {LET value12 == Entries(s109.snapshot3, s109.log4, applied - Keep + 1,
-                Last(s109.snapshot3, s109.log4)) IN LET
-              now108 == {[s109 EXCEPT !.snapshot3 = [Behind(s109.snapshot3, s109.log4, applied - Keep) EXCEPT !.index =
-                applied, !.machine = machine]]}
-              IN {[s110 EXCEPT !.log4 = value12] : s110 \in now108} : s109 \in now107}
-              IN {[s111 EXCEPT !.next5 = [s \in Servers |-> Max(s111.next5[s], s111.snapshot3.from + 1)]] :
-                s111 \in now109}) {
-            log := now110.log4 || snapshot := now110.snapshot3 || next := now110.next5;
+          \* Take a snapshot and compact the log.
+          await applied - snapshot.from > 2 * Keep /\ applied <= Last(snapshot, log);
+          snapshot := [Behind(snapshot, log, applied - Keep) EXCEPT !.index = applied, !.machine = machine]
+          || log := Entries(snapshot, log, applied - Keep + 1, Last(snapshot, log));
+          \* A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
+          \* avoids sending a snapshot to a server that is down.
+          next := [s \in Servers |-> Max(next[s], snapshot.from + 1)];
+        } or {
+          \* Handle an operator's membership change. The leader cannot remove itself.
+          \* Read change via Wanted
+          await changes > 0;
+          changes := changes - 1;
+          with (server2 \in Servers; decides \in BOOLEAN; wish = [server |-> server2, decides |-> decides]) {
+            if (role = Leader /\ wish.server # self) {
+              \* Macro ChangeMembers(wish)
+              with (all = log \o fresh;
+                    members = Members(snapshot, all);
+                    changed = IF wish.decides THEN members \cup {wish.server} ELSE members \ {wish.server}) {
+                if (changed # members) {
+                  await commit >= first /\ MembersAt(snapshot, all, commit) = members;
+                  fresh := Append(fresh, [term |-> term, members |-> changed, request |-> NoRequest]);
+                  \* Macro Replicate(Servers \ {self})
+                  with (all2 = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all2), match[s] + Window)]) {
+                    \* Write send via Post
+                    with (value = [s \in Servers \ {self} |->
+                                    IF next[s] <= snapshot.from
+                                    THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                          snapshot |-> Behind(snapshot, all2, snapshot.index)]
+                                    ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                          previous |-> next[s] - 1,
+                                          previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
+                                          entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
+                                          round |-> round]];
+                          lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                      network := [to \in Servers |->
+                                   [from \in Servers |->
+                                     IF /\ to \in DOMAIN value \ lost
+                                        /\ from = value[to].from
+                                        /\ Len(network[to][from]) < Capacity
+                                     THEN Append(network[to][from], value[to])
+                                     ELSE network[to][from]]];
+                    };
+                    next := [s \in Servers |->
+                              IF s \notin Servers \ {self} THEN next[s]
+                              ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                              ELSE Max(next[s], upTo[s] + 1)];
+                  };
+                };
+              };
+            };
           };
         } or {
-          with (now116 \in LET
-              now111 == UNION {IF s112.changes2 > 0 THEN {s112} ELSE {} :
-                s112 \in {[changes2 |-> changes, fresh5 |-> fresh, network6 |-> network, next6 |-> next]}}
-              now112 == {[s113 EXCEPT !.changes2 = s113.changes2 - 1] : s113 \in now111}
-              IN UNION {UNION {UNION {LET wish == [server |-> server2, decides |-> decides] IN IF role = Leader
-                /\ wish.server # self THEN LET all8 == log \o s114.fresh5 IN LET members2 == Members(snapshot, all8)
-                IN LET changed == IF wish.decides THEN members2 \cup {wish.server} ELSE members2 \ {wish.server}
-                IN IF changed # members2 THEN LET
-              now113 == IF commit >= first /\ MembersAt(snapshot, all8, commit) = members2 THEN {s114} ELSE {}
-              now114 == {[s115 EXCEPT !.fresh5 = Append(s115.fresh5,
-                [term |-> term, members |-> changed, request |-> NoRequest])] : s115 \in now113}
-              IN UNION {LET all9 == log \o s116.fresh5 IN LET upTo5 ==
-                [s \in Servers |-> Min(Last(snapshot, all9), match[s] + Window)] IN LET
-              now115 == LET value13 == [s \in Servers \ {self} |-> IF s116.next6[s] <= snapshot.from
-                THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                snapshot |-> Behind(snapshot, all9, snapshot.index)]
-                ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> s116.next6[s] - 1,
-                previousTerm |-> TermAt(snapshot, all9, s116.next6[s] - 1),
-                entries |-> Entries(snapshot, all9, s116.next6[s], upTo5[s]), commit |-> commit, round |-> round]]
-                IN UNION {{[s116 EXCEPT !.network6 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN value13 \ lost12 /\ from = value13[to].from)
-                /\ Len(s116.network6[to][from]) < Capacity THEN Append(s116.network6[to][from], value13[to])
-                ELSE s116.network6[to][from]]]]} : lost12 \in (IF Lossy THEN SUBSET (DOMAIN value13) ELSE {{}})}
-              IN {[s117 EXCEPT !.next6 = [s \in Servers |-> IF s \notin Servers \ {self} THEN s117.next6[s]
-                ELSE IF s117.next6[s] <= snapshot.from THEN snapshot.index + 1 ELSE Max(s117.next6[s], upTo5[s] + 1)]] :
-                s117 \in now115} : s116 \in now114} ELSE {s114} ELSE {s114} : decides \in BOOLEAN} :
-                server2 \in Servers} : s114 \in now112}) {
-            network := now116.network6 || changes := now116.changes2 || fresh := now116.fresh5 || next := now116.next6;
+          \* Transfer leadership: tell a follower whose log is complete to start an election immediately.
+          await role = Leader;
+          \* Read transfer via Sometimes
+          await transfers > 0;
+          transfers := transfers - 1;
+          with (heir \in {s \in Members(snapshot, log \o fresh) \ {self} : match[s] = Last(snapshot, log \o fresh)}) {
+            handing := TRUE;
+            \* Write send via Post
+            with (value = [s \in {heir} |-> [kind |-> TimeoutNow, from |-> self, term |-> term]];
+                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+              network := [to \in Servers |->
+                           [from \in Servers |->
+                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
+                             THEN Append(network[to][from], value[to])
+                             ELSE network[to][from]]];
+            };
           };
         } or {
-          with (now122 \in LET
-              now117 == UNION {IF role = Leader THEN {s118} ELSE {} :
-                s118 \in {[transfers2 |-> transfers, handing3 |-> handing, network7 |-> network]}}
-              now118 == UNION {IF s119.transfers2 > 0 THEN {s119} ELSE {} : s119 \in now117}
-              now119 == {[s120 EXCEPT !.transfers2 = s120.transfers2 - 1] : s120 \in now118}
-              now120 == UNION {IF TRUE THEN {s121} ELSE {} : s121 \in now119}
-              IN UNION {UNION {LET
-              now121 == {[s122 EXCEPT !.handing3 = TRUE]}
-              IN UNION {UNION {{[s123 EXCEPT !.network7 = [to \in Servers |->
-                [from \in Servers |-> IF (to \in DOMAIN [s \in {heir} |->
-                [kind |-> TimeoutNow, from |-> self, term |-> term]] \ lost13
-                /\ from = [s \in {heir} |-> [kind |-> TimeoutNow, from |-> self, term |-> term]][to].from)
-                /\ Len(s123.network7[to][from]) < Capacity THEN
-                Append(s123.network7[to][from], [s \in {heir} |->
-                [kind |-> TimeoutNow, from |-> self, term |-> term]][to]) ELSE s123.network7[to][from]]]]} :
-                lost13 \in (IF Lossy THEN SUBSET (DOMAIN [s \in {heir} |->
-                [kind |-> TimeoutNow, from |-> self, term |-> term]]) ELSE {{}})} : s123 \in now121} :
-                heir \in {s \in Members(snapshot, log \o fresh) \ {self} : match[s] = Last(snapshot, log \o fresh)}} :
-                s122 \in now120}) {
-            network := now122.network7 || transfers := now122.transfers2 || handing := now122.handing3;
-          };
-        } or {
+          \* Crash and restart, which resets all volatile state.
+          \* Read crash via Sometimes
           await crashes > 0;
           crashes := crashes - 1;
-          await TRUE;
           goto start;
         };
       };
@@ -1270,60 +1394,66 @@ ReadFor(machine, index, request) ==
   {
     idle:
       while (TRUE) {
+        \* Read wish via Asked
         await Cardinality({i \in 1..Len(history) : history[i].client = self /\ history[i].asks}) < Rounds;
         with (command2 \in Commands) {
-          history := Append(history, [client |-> self, asks |-> TRUE, command |-> command2, known |-> FALSE,
-                outcome |-> NoOutcome]);
+          history := Append(history,
+                            [client |-> self, asks |-> TRUE, command |-> command2, known |-> FALSE,
+                             outcome |-> NoOutcome]);
           command := command2;
         };
         number := number + 1;
         again := FALSE;
         ask:
+          \* Write requests[server] via Queued
           either {
             if (Len(requests[server]) < Capacity) {
-              requests[server] := Append(requests[server], [client |-> self, number |-> number, seen |-> seen,
-                    command |-> command]);
+              requests[server] :=
+                Append(requests[server], [client |-> self, number |-> number, seen |-> seen, command |-> command]);
             };
           } or {
             await Lossy;
           };
         answer:
           either {
+            \* Read replies[self] via Reply
             await replies[self] # <<>>;
             with (reply = Head(replies[self])) {
               replies[self] := Tail(replies[self]);
-              with (reply2 = reply) {
-                if (reply2.number # number) {
+              if (reply.number # number) {
+                goto answer;
+              } else if (reply.kind = Redirect) {
+                if (reply.leader # Nobody /\ reply.leader # server) {
+                  server := reply.leader;
+                  goto ask;
+                } else {
                   goto answer;
-                } else if (reply2.kind = Redirect) {
-                  if (reply2.leader # Nobody /\ reply2.leader # server) {
-                    server := reply2.leader;
-                    goto ask;
-                  } else {
-                    goto answer;
+                };
+              } else {
+                seen := reply.seen;
+                if (reply.kind = Answer) {
+                  \* Write report via Answered
+                  with (value = [command |-> command, known |-> TRUE, outcome |-> reply.outcome]) {
+                    history := Append(history,
+                                      [client |-> self, asks |-> FALSE, command |-> value.command,
+                                       known |-> value.known, outcome |-> value.outcome]);
+                  };
+                } else if (again) {
+                  \* Write report via Answered
+                  with (value = [command |-> command, known |-> FALSE, outcome |-> NoOutcome]) {
+                    history := Append(history,
+                                      [client |-> self, asks |-> FALSE, command |-> value.command,
+                                       known |-> value.known, outcome |-> value.outcome]);
                   };
                 } else {
-                  seen := reply2.seen;
-                  if (reply2.kind = Answer) {
-                    history := Append(history, [client |-> self, asks |-> FALSE,
-                          command |-> [command |-> command, known |-> TRUE, outcome |-> reply2.outcome].command,
-                          known |-> [command |-> command, known |-> TRUE, outcome |-> reply2.outcome].known,
-                          outcome |-> [command |-> command, known |-> TRUE, outcome |-> reply2.outcome].outcome]);
-                  } else if (again) {
-                    history := Append(history, [client |-> self, asks |-> FALSE,
-                          command |-> [command |-> command, known |-> FALSE, outcome |-> NoOutcome].command,
-                          known |-> [command |-> command, known |-> FALSE, outcome |-> NoOutcome].known,
-                          outcome |-> [command |-> command, known |-> FALSE, outcome |-> NoOutcome].outcome]);
-                  } else {
-                    goto ask;
-                  };
+                  goto ask;
                 };
               };
             };
           } or {
+            \* Read patience via Sometimes
             await impatience > 0;
             impatience := impatience - 1;
-            await TRUE;
             again := TRUE;
             with (other \in Servers) {
               server := other;

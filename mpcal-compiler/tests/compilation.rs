@@ -267,18 +267,18 @@ fn branches_call_a_shared_continuation() {
     check_action(
         "either { x := x + 1; y := 2; } or { await y > 0; }; x := x + y;",
         expect![[r#"
-        l ==
-          /\ pc = "l"
-          /\ LET rest(x3) ==
-                 /\ x' = x3 + y'
-                 /\ pc' = "Done"
-             IN \/ \E x2 \in {x + 1} :
-                     /\ y' = 2
-                     /\ rest(x2)
-                \/ /\ y > 0
-                   /\ UNCHANGED y
-                   /\ rest(x)
-          /\ UNCHANGED q"#]],
+            l ==
+              /\ pc = "l"
+              /\ LET rest(x2) ==
+                     /\ x' = x2 + y'
+                     /\ pc' = "Done"
+                 IN \/ \E x2 \in {x + 1} :
+                         /\ y' = 2
+                         /\ rest(x2)
+                    \/ /\ y > 0
+                       /\ UNCHANGED y
+                       /\ rest(x)
+              /\ UNCHANGED q"#]],
     );
 }
 
@@ -309,6 +309,117 @@ fn a_value_stays_lazy_if_a_path_may_ignore_it() {
         let model = compilation(&format!("variables x = 0, q = <<>>; {{ l: with (h = q[1]) {{ {statements} }} }}"));
         assert!(model.tla().is_some_and(|tla| tla.contains("LET h == q[1] IN")), "{statements}: {:?}", model.tla());
     }
+}
+
+#[test]
+fn an_assigned_formula_keeps_its_parentheses() {
+    check_action(
+        "x := y = 0 /\\ x = 0; y := x \\in BOOLEAN;",
+        expect![[r#"
+        l ==
+          /\ pc = "l"
+          /\ pc' = "Done"
+          /\ x' = (y = 0 /\ x = 0)
+          /\ y' = (x' \in BOOLEAN)
+          /\ UNCHANGED q"#]],
+    );
+    let model = compilation("variables x = TRUE \\/ FALSE; { l: skip; }");
+    assert!(model.tla().is_some_and(|tla| tla.contains("x = (TRUE \\/ FALSE)")), "{:?}", model.tla());
+}
+
+/// Returns the part of a translation from the line that contains `from` up to the line that contains `to`.
+fn excerpt(translation: Option<&str>, from: &str, to: &str) -> String {
+    let lines = translation.expect("the model is valid").lines().skip_while(|line| !line.contains(from));
+    let text: String = lines.take_while(|line| !line.contains(to)).map(|line| format!("{line}\n")).collect();
+    assert!(!text.is_empty(), "no `{from}` in {translation:?}");
+    text
+}
+
+#[test]
+fn comments_lead_back_to_macros_and_branches() {
+    let model = compilation(
+        "import Crash, ReliableLink;
+        macro Count(by) { n := n + by; }
+        archetype A(ref link[_], ref crash) variables n = 0; {
+          l: either {
+            \\* Receive (* one *) number.
+            with (m = link[self]) { Count(m); };
+          } or {
+            await crash;
+          };
+          last: skip;
+        }
+        variables queue = <<<<>>>>, down = FALSE, budget = 1;
+        process (p = 1) == instance A(ref queue[_], ref down)
+          mapping queue[_] via ReliableLink mapping down via Crash(ref budget);",
+    );
+    expect![[r#"
+              either {
+                \* Receive ( * one * ) number.
+                \* Read link[self] via ReliableLink
+                with (sender \in DOMAIN queue[1]; queue2 = queue[1][sender]) {
+                  queue[1] := [other \in {known \in DOMAIN queue[1] : known # sender \/ Len(queue2) > 1} |->
+                                IF other = sender THEN Tail(queue2) ELSE queue[1][other]];
+                  with (m = Head(queue2)) {
+                    \* Macro Count(m)
+                    n := n + m;
+                  };
+                };
+              } or {
+                \* Read crash via Crash
+                await budget > 0;
+                budget := budget - 1;
+                down := TRUE;
+              };
+    "#]]
+    .assert_eq(&excerpt(model.pluscal(), "either", "last:"));
+}
+
+/// Returns a model whose first branch is too deep for `pcal.trans`.
+fn deep_model() -> Compilation {
+    let padding = "if (y > 9) { y := y - 1; }; ".repeat(30);
+    compilation(&format!(
+        "variables x = 0, y = 0;
+        \\* Adds to both.
+        macro Add(n) {{ x := x + n; y := y + n; }}
+        macro Twice(n) {{ Add(n); await x > 0; Add(n); }}
+        {{ l: either {{ Twice(1); Twice(x); {padding} Add(2); }} or {{ x := 0; }}; goto l; }}"
+    ))
+}
+
+/// `Twice(x)` gets an operator of its own, because its argument changes between the uses.
+#[test]
+fn macros_of_a_deep_section_become_operators() {
+    expect![[r#"
+              with (new \in
+                    LET \* Macro Add: Adds to both.
+                        Add(s, n) == [s EXCEPT !.x = s.x + n, !.y = s.y + n]
+
+                        \* Macro Twice
+                        Twice(s, n) ==
+                          LET afterAdd == {Add(s, n)} IN UNION {IF s2.x > 0 THEN {Add(s2, n)} ELSE {} : s2 \in afterAdd}
+
+                        \* Macro Add: Adds to both.
+                        Add2(s) == LET s2 == [s EXCEPT !.x = s.x + s.x] IN [s2 EXCEPT !.y = s.y + s2.x]
+
+                        \* Macro Twice
+                        Twice2(s) ==
+                          LET afterAdd2 == {Add2(s)} IN UNION {IF s2.x > 0 THEN {Add2(s2)} ELSE {} : s2 \in afterAdd2}
+
+    "#]]
+    .assert_eq(&excerpt(deep_model().pluscal(), "with (new", "IN LET old"));
+}
+
+#[test]
+fn a_macro_that_ends_a_deep_branch_becomes_an_action() {
+    expect![[r#"
+          LET \* Macro Add: Adds to both.
+              Add(x5, y65) ==
+                /\ x' = x5 + 2
+                /\ y' = y65 + 2
+
+    "#]]
+    .assert_eq(&excerpt(deep_model().tla(), "LET \\*", "  IN "));
 }
 
 #[test]

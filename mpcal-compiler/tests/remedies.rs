@@ -63,7 +63,8 @@ fn a_label_moves_to_a_loop_through_macros_and_blocks() {
     let states = |body: &str| {
         let text = format!("--mpcal M {{ {LOOP} macro Two() {{ Count(); }} macro Three() {{ {{ Two(); }} }} {body} }}");
         let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
-        model.tla().map(str::to_owned).unwrap_or_else(|| panic!("{}", model.report(false)))
+        let tla = model.tla().unwrap_or_else(|| panic!("{}", model.report(false)));
+        tla.lines().filter(|line| !line.contains("\\* Macro")).collect::<Vec<_>>().join("\n")
     };
     let direct = states("process (p = 1) { l: while (x < 2) { x := x + 1; } }");
     for statement in ["Count();", "Two();", "Three();", "{ Three(); }", "{ while (x < 2) { x := x + 1; } }"] {

@@ -4,20 +4,22 @@
 //!
 //! 1. [`lower`] turns each archetype instance into a process, expands mapping macros and specializes procedures for
 //!    their `ref` arguments. No other part of the compiler inlines mapping macros into an archetype: in generated Rust,
-//!    a resource takes their place.
+//!    a resource takes their place. [`marks`] records which steps come from which macro.
 //! 2. [`symbols`] and [`bound_names`] choose names that do not clash with those of the surrounding module, which
 //!    [`scope`] collects. [`hoist`] makes a process's variable global if a procedure uses it.
 //! 3. [`body`] orders the critical sections and nests them inside their `while` loops.
 //! 4. [`stage`] translates each [`section`] to plain PlusCal, which allows only one assignment per variable on each
 //!    path. Intermediate values are bound by `with`, and [`merge`] combines them where branches rejoin. [`fold`] is the
 //!    fallback if the result would nest too deeply.
-//! 5. [`layout`] prints the statements.
+//! 5. [`layout`] prints the statements, and [`pretty`] breaks their lines.
 //! 6. [`clash`] reports name clashes that only the author can fix, and [`verify`](mod@verify) parses and checks the
 //!    output.
 //!
 //! The [TLA+ back end](crate::back::tla) shares lowering, naming and staging, and prints the statements as actions. For
-//! that back end, [`join`] and [`strictness`] reduce the work that TLC does per step.
+//! that back end, [`join`] and [`strictness`] reduce the work that TLC does per step, and [`actions`] names the
+//! macro calls of a deeply nested critical section.
 
+mod actions;
 pub(crate) mod body;
 mod bound_names;
 pub(crate) mod clash;
@@ -31,8 +33,10 @@ mod join;
 pub(crate) mod layout;
 mod lookahead;
 pub(crate) mod lower;
+mod marks;
 mod merge;
 mod observe;
+pub(crate) mod pretty;
 pub(crate) mod scope;
 pub(crate) mod section;
 mod simultaneous_assignment;
@@ -40,6 +44,7 @@ mod stage;
 mod strictness;
 pub(crate) mod symbols;
 mod tail_calls;
+mod temporaries;
 mod verify;
 mod yields;
 
@@ -115,7 +120,7 @@ pub(crate) fn translate(
     if !declarations.is_empty() {
         text.push_str("  variables\n");
         for declaration in declarations {
-            layout::wrap(&format!("    {declaration};"), &mut text);
+            pretty::write_line(4, &format!("{declaration};"), &mut text);
         }
     }
     for span in &block.definition_spans {
@@ -124,9 +129,9 @@ pub(crate) fn translate(
         text.push_str("  }\n");
     }
     for (n, procedure) in lowered.procedures.iter().enumerate() {
-        let _ = write!(text, "\n  procedure {}(", procedure.name);
-        let parameters: Vec<_> = procedure.parameters.iter().map(|v| declaration(&cx, *v)).collect();
-        let _ = writeln!(text, "{})", parameters.join(", "));
+        let parameters = pretty::list(procedure.parameters.iter().map(|v| declaration(&cx, *v)));
+        text.push('\n');
+        pretty::write_line(2, &format!("procedure {}({parameters})", procedure.name), &mut text);
         let own: Vec<_> = procedure.parameters.iter().chain(&procedure.variables).copied().collect();
         let owner =
             section::SectionContext { names: cx.names, new_names: &cx.names.variables, procedure: Some((n, &own)) };
@@ -144,7 +149,8 @@ pub(crate) fn translate(
             for line in body::comments(source, process.span) {
                 let _ = writeln!(text, "  {line}");
             }
-            let _ = writeln!(text, "  {fair}process ({}{})", process.name, initial(&cx, &process.selves));
+            let head = format!("{fair}process ({}{})", process.name, initial(&cx, &process.selves));
+            pretty::write_line(2, &head, &mut text);
         }
         let mut names = names.clone();
         if let Initial::Value(e) = &process.selves {
@@ -189,7 +195,7 @@ pub(crate) fn prepare(
     // matter only for output that must agree with `pcal.trans`.
     crate::syntax::options::AlgorithmOptions::read(source.model(), out);
     let scope = scope::FileScope::new(source, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, language, out)?;
+    let lowered = lower::lower(source, model, normal, &file.block, &scope, language, out)?;
     Some((lowered, scope))
 }
 
@@ -205,7 +211,7 @@ pub(crate) fn origins(
     out: &mut Diagnostics,
 ) -> Option<Origins> {
     let scope = scope::FileScope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, TargetLanguage::PlusCal, out)?;
+    let lowered = lower::lower(sources, model, normal, &file.block, &scope, TargetLanguage::PlusCal, out)?;
     let cx = expr::ExprPrinter { model: &lowered.model, names: &lowered.names };
     let mut origins = Origins::default();
     for g in &model.globals {
@@ -259,7 +265,7 @@ pub(crate) fn origins(
 fn write_declarations(cx: &expr::ExprPrinter<'_>, variables: &[VariableId], text: &mut String) {
     if !variables.is_empty() {
         let list: Vec<_> = variables.iter().map(|v| format!("{};", declaration(cx, *v))).collect();
-        layout::wrap(&format!("  variables {}", list.join(" ")), text);
+        pretty::write_line(2, &format!("variables {}", pretty::group(list.join(&pretty::FILL.to_string()))), text);
     }
 }
 

@@ -12,6 +12,7 @@ mod fairness;
 mod formula;
 mod steps;
 
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::ops::Range;
 
@@ -19,8 +20,9 @@ use super::pluscal::body::comments;
 use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
 use super::pluscal::layout::indent;
 use super::pluscal::lower::{LoweredAlgorithm, LoweredProcess, TargetLanguage};
+use super::pluscal::pretty::{self, group, FILL, INDENT};
 use super::pluscal::section::{self, assigned_before_call, SectionContext};
-use super::tla::formula::TlaFormula;
+use super::tla::formula::{LocalAction, TlaFormula};
 use crate::back::pluscal::clash;
 use crate::back::pluscal::control_flow::{is_single_label_loop, jumps, pc_varies};
 use crate::base::diagnostic::Diagnostics;
@@ -133,6 +135,8 @@ struct Translator<'l> {
     is_uniprocess: bool,
     /// `true` if the translation declares `pc`, because a process can change its label or the model mentions `pc`.
     has_pc: bool,
+    /// The local actions of the critical section that is being translated, each after those that it calls.
+    local_actions: RefCell<Vec<LocalAction>>,
 }
 
 /// The information needed to print the TLA+ actions of one process or procedure, chiefly how to write each variable
@@ -187,7 +191,18 @@ impl<'l> Translator<'l> {
             };
             add(&process.variables, of, &mut variable_names);
         }
-        Self { sources, lowered, define_texts, variables, variable_names, early_count, is_uniprocess, has_pc }
+        let local_actions = RefCell::default();
+        Self {
+            sources,
+            lowered,
+            define_texts,
+            variables,
+            variable_names,
+            early_count,
+            is_uniprocess,
+            has_pc,
+            local_actions,
+        }
     }
 
     /// Returns the context for printing the actions of `process`, which determines how its variables are subscripted.
@@ -256,7 +271,8 @@ impl<'l> Translator<'l> {
                 let initial = &self.lowered.model.variable(*v).initial;
                 let formula = match (initial, set) {
                     (Initial::None, _) => format!("{name} = {}", of_each("defaultInitValue".to_owned())),
-                    (Initial::Value(e), _) => format!("{name} = {}", of_each(cx.print(e))),
+                    (Initial::Value(e), Some(_)) => format!("{name} = {}", of_each(cx.print(e))),
+                    (Initial::Value(e), None) => format!("{name} = {}", cx.text(e).as_right_side()),
                     (Initial::Element(e), Some(set)) => format!("{name} \\in [{set} -> {}]", cx.print(e)),
                     (Initial::Element(e), None) => format!("{name} \\in {}", cx.print(e)),
                 };
@@ -280,7 +296,7 @@ impl<'l> Translator<'l> {
                     Some(cx.print(set))
                 }
                 Initial::Value(e) => {
-                    starts.push((format!("self = {}", cx.print(e)), first));
+                    starts.push((format!("self = {}", cx.text(e).as_right_side()), first));
                     None
                 }
                 Initial::None => {
@@ -298,7 +314,7 @@ impl<'l> Translator<'l> {
                 [(_, first)] => format!("\"{first}\""),
                 _ => {
                     let arms = starts.iter().map(|(condition, first)| format!("{condition} -> \"{first}\""));
-                    format!("CASE {}", arms.collect::<Vec<_>>().join(" [] "))
+                    group(format!("CASE {}", arms.collect::<Vec<_>>().join(&format!("{INDENT}[] "))))
                 }
             };
             formulas.push(TlaFormula::plain(init_per_process("pc", set, &value)));
@@ -350,12 +366,16 @@ impl<'l> Translator<'l> {
             };
             let comments: String =
                 comments(self.sources, section.span).iter().map(|line| format!("{line}\n")).collect();
-            let action = definition(&format!("{comments}{head}{}", actor.parameter), &TlaFormula::And(part.formulas));
+            let formula = match self.local_actions.take() {
+                actions if actions.is_empty() => TlaFormula::And(part.formulas),
+                actions => TlaFormula::Definitions(actions, part.formulas),
+            };
+            let action = definition(&format!("{comments}{head}{}", actor.parameter), &formula);
             text.append(action.within(section.span));
         }
         if self.has_pc && (!self.is_uniprocess || actor.procedure.is_some()) {
             let labels = sections.iter().map(|s| format!("{}{}", s.label, actor.parameter));
-            let labels = TlaFormula::plain(labels.collect::<Vec<_>>().join(" \\/ "));
+            let labels = TlaFormula::plain(labels.collect::<Vec<_>>().join(&format!("{FILL}\\/ ")));
             text.append(definition(&format!("{name}{}", actor.parameter), &labels));
         }
     }
@@ -432,7 +452,7 @@ fn mentions_pc(section: &Section) -> bool {
 
 /// Prints names as a tuple, such as `<<x, y>>`.
 fn tuple(names: &[Symbol]) -> String {
-    format!("<<{}>>", names.join(", "))
+    format!("<<{}>>", pretty::list(names.iter().map(|name| &**name)))
 }
 
 /// Returns the conjunct of `Init` that initializes the variable `name`. If `set` is given, each process in that set
@@ -449,7 +469,7 @@ fn declare(variables: &[Symbol]) -> MappedText {
     let mut text = MappedText::default();
     if !variables.is_empty() {
         text.push_str("\nVARIABLES ");
-        TlaFormula::plain(variables.join(", ")).write(&mut text);
+        TlaFormula::plain(pretty::list(variables.iter().map(|name| &**name))).write(&mut text);
         text.push_str("\n");
     }
     text

@@ -76,10 +76,7 @@ EXTENDS Naturals, TLC
   }
 ";
     assert!(text.contains(expected), "{text}");
-    assert!(
-        text.contains("assert\n            CHOOSE y : \\/ /\\ y = 1\n                          /\\ y = 2 =>"),
-        "{text}"
-    );
+    assert!(text.contains("assert CHOOSE y : \\/ /\\ y = 1\n                             /\\ y = 2 =>"), "{text}");
     let Some(tools) = tools else { return };
     tools.translate(directory.path(), "columns.tla");
     tools.parse(directory.path(), "columns.tla");

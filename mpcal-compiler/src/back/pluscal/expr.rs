@@ -1,12 +1,14 @@
 //! A pretty-printer from resolved expressions to TLA+ text, which uses operator precedence to omit needless
 //! parentheses.
 //!
+//! The text contains the layout codes of [`pretty`], which breaks it into lines once its column is known.
+//!
 //! The numeric precedences in this module are those of TLA+: for example 3 for `/\` and 5 for `\in`.
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use super::layout::BREAK;
+use super::pretty::{self, conditional, group, hang, FILL, LINE};
 use crate::base::operators::{Fixity, Op};
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model, PathStep, VariableId};
@@ -56,6 +58,11 @@ impl ExprText {
         Symbol::from(&*self.text)
     }
 
+    /// Returns the text as the right-hand side of `=` or `\in`.
+    pub(crate) fn as_right_side(&self) -> String {
+        self.as_operand(if self.precedence == OPEN { OPEN } else { 6 })
+    }
+
     /// Returns the text, in parentheses if its precedence is lower than `min`.
     pub(crate) fn as_operand(&self, min: u8) -> String {
         if self.precedence < min {
@@ -83,7 +90,7 @@ impl ExprPrinter<'_> {
     }
 
     fn list(&self, list: &[Expr]) -> String {
-        list.iter().map(|e| self.print(e)).collect::<Vec<_>>().join(", ")
+        pretty::list(list.iter().map(|e| self.print(e)))
     }
 
     pub(crate) fn bound(&self, id: BoundId) -> ExprText {
@@ -91,19 +98,28 @@ impl ExprPrinter<'_> {
     }
 
     fn bindings(&self, list: &[Binding]) -> String {
-        list.iter()
-            .map(|b| {
-                let names: Vec<_> = b.names.iter().map(|n| self.bound(*n).text.to_string()).collect();
-                let names = if b.tuple { format!("<<{}>>", names.join(", ")) } else { names.join(", ") };
-                format!("{names} \\in {}", self.text(&b.set).as_operand(6))
-            })
-            .collect::<Vec<_>>()
-            .join(", ")
+        pretty::list(list.iter().map(|b| {
+            let names: Vec<_> = b.names.iter().map(|n| self.bound(*n).text.to_string()).collect();
+            let names = if b.tuple { format!("<<{}>>", names.join(", ")) } else { names.join(", ") };
+            format!("{names} \\in {}", self.text(&b.set).as_operand(6))
+        }))
     }
 
     fn junction(&self, symbol: &str, items: &[Expr]) -> ExprText {
-        let list: Vec<_> = items.iter().map(|e| self.text(e).as_operand(4)).collect();
-        ExprText::new(list.join(&format!(" {symbol} ")), 3)
+        let (mut operands, mut todo) = (Vec::new(), items.iter().rev().collect::<Vec<_>>());
+        while let Some(e) = todo.pop() {
+            match (&e.kind, symbol) {
+                (ExprKind::And(inner), "/\\") | (ExprKind::Or(inner), "\\/") => todo.extend(inner.iter().rev()),
+                _ => operands.push(self.text(e)),
+            }
+        }
+        let items = operands.into_iter().map(|item| (item.text.to_string(), item.precedence < 4));
+        ExprText::new(pretty::junction(symbol, items), 3)
+    }
+
+    /// Prints `head body` for a form that extends as far to the right as possible, such as a quantifier.
+    fn open(&self, head: &str, body: &Expr) -> ExprText {
+        ExprText::new(hang(head, &self.print(body)), OPEN)
     }
 
     /// Prints a call of an operator in an instantiated module, such as `I(x)!Op(a, b)`. `parts` holds the number of
@@ -155,10 +171,8 @@ impl ExprPrinter<'_> {
             ExprKind::MappedValue => ExprText::atom("$value"),
             ExprKind::OperatorRef(id) => ExprText::atom(self.model.operators[id.index()].name),
             ExprKind::BuiltinRef(op) => ExprText::atom(op.name),
-            // Verbatim text that spans several lines starts on a new line, which keeps its lines aligned.
-            ExprKind::Opaque(text, _) if text.contains('\n') => ExprText::new(format!("{BREAK}{text}"), OPEN),
             ExprKind::Opaque(text, _) if text.chars().all(|c| c.is_alphanumeric()) => ExprText::atom(*text),
-            ExprKind::Opaque(text, _) => ExprText::new(text.to_string(), OPEN),
+            ExprKind::Opaque(text, _) => ExprText::new(pretty::verbatim(text), OPEN),
             ExprKind::Call(id, args) => {
                 let operator = &self.model.operators[id.index()];
                 match operator.parts.len() {
@@ -189,39 +203,41 @@ impl ExprPrinter<'_> {
             ExprKind::Tuple(items) => ExprText::atom(format!("<<{}>>", self.list(items))),
             ExprKind::Set(items) => ExprText::atom(format!("{{{}}}", self.list(items))),
             ExprKind::Filter(b, p) => {
-                ExprText::atom(format!("{{{} : {}}}", self.bindings(std::slice::from_ref(b)), self.print(p)))
+                ExprText::atom(hang(&format!("{{{} :", self.bindings(std::slice::from_ref(b))), &(self.print(p) + "}")))
             }
             ExprKind::Map(e, bindings) => {
-                ExprText::atom(format!("{{{} : {}}}", self.print(e), self.bindings(bindings)))
+                ExprText::atom(group(format!("{{{}{FILL}: {}}}", self.print(e), self.bindings(bindings))))
             }
             ExprKind::Record(fields) => ExprText::atom(format!("[{}]", self.fields(fields, "|->"))),
             ExprKind::RecordSet(fields) => ExprText::atom(format!("[{}]", self.fields(fields, ":"))),
             ExprKind::Function(bindings, e) => {
-                ExprText::atom(format!("[{} |-> {}]", self.bindings(bindings), self.print(e)))
+                ExprText::atom(hang(&format!("[{} |->", self.bindings(bindings)), &(self.print(e) + "]")))
             }
             ExprKind::FunctionSet(a, b) => ExprText::atom(format!("[{} -> {}]", self.print(a), self.print(b))),
             ExprKind::Except(base, updates) => {
-                let updates: Vec<_> =
-                    updates.iter().map(|u| format!("!{} = {}", self.path(&u.path), self.print(&u.value))).collect();
-                ExprText::atom(format!("[{} EXCEPT {}]", self.print(base), updates.join(", ")))
+                let updates = updates.iter().map(|u| update(&self.path(&u.path), &self.print(&u.value)));
+                ExprText::atom(except(&self.print(base), updates))
             }
             ExprKind::Quantified(q, bindings, p) => {
                 let q = if *q == Quantifier::ForAll { "\\A" } else { "\\E" };
-                ExprText::new(format!("{q} {} : {}", self.bindings(bindings), self.print(p)), OPEN)
+                self.open(&format!("{q} {} :", self.bindings(bindings)), p)
             }
-            ExprKind::Choose(b, p) => {
-                ExprText::new(format!("CHOOSE {} : {}", self.bindings(std::slice::from_ref(b)), self.print(p)), OPEN)
-            }
-            ExprKind::If(c, a, b) => {
-                ExprText::new(format!("IF {} THEN {} ELSE {}", self.print(c), self.print(a), self.print(b)), OPEN)
+            ExprKind::Choose(b, p) => self.open(&format!("CHOOSE {} :", self.bindings(std::slice::from_ref(b))), p),
+            ExprKind::If(..) => {
+                let (mut arms, mut otherwise) = (Vec::new(), e);
+                while let ExprKind::If(c, a, b) = &otherwise.kind {
+                    arms.push((self.print(c), self.print(a)));
+                    otherwise = b;
+                }
+                ExprText::new(conditional(&arms, &self.print(otherwise)), OPEN)
             }
             ExprKind::Case(arms, other) => {
                 let mut list: Vec<_> = arms
                     .iter()
-                    .map(|(g, v)| format!("{} -> {}", self.text(g).as_operand(1), self.text(v).as_operand(1)))
+                    .map(|(g, v)| hang(&(self.text(g).as_operand(1) + " ->"), &self.text(v).as_operand(1)))
                     .collect();
                 list.extend(other.iter().map(|e| format!("OTHER -> {}", self.text(e).as_operand(1))));
-                ExprText::new(format!("CASE {}", list.join(" [] ")), OPEN)
+                ExprText::new(group(format!("CASE {}", list.join(&format!("{}[] ", pretty::INDENT)))), OPEN)
             }
             ExprKind::Let(definitions, body) => {
                 let recursive = |n: usize| {
@@ -239,17 +255,17 @@ impl ExprPrinter<'_> {
                         let head = self.head(&name, d.parameters.iter().map(|p| self.parameter(*p)).collect());
                         match &d.body.kind {
                             ExprKind::Function(bindings, body) if recursive(n) && d.parameters.is_empty() => {
-                                format!("{name}[{}] == {}", self.bindings(bindings), self.print(body))
+                                hang(&format!("{name}[{}] ==", self.bindings(bindings)), &self.print(body))
                             }
                             _ if recursive(n) => {
                                 let places = self.head(&name, vec!["_".to_owned(); d.parameters.len()]);
-                                format!("RECURSIVE {places} {head} == {}", self.print(&d.body))
+                                format!("RECURSIVE {places}{LINE}{}", hang(&format!("{head} =="), &self.print(&d.body)))
                             }
-                            _ => format!("{head} == {}", self.print(&d.body)),
+                            _ => hang(&format!("{head} =="), &self.print(&d.body)),
                         }
                     })
                     .collect();
-                let text = format!("LET {} IN {}", list.join(" "), self.print(body));
+                let text = group(format!("LET {}{LINE}IN {}", group(list.join(&LINE.to_string())), self.print(body)));
                 if definitions.iter().any(LetDefinition::is_instance) {
                     // Without parentheses, `pcal.trans` would parse the commas of an instance's `WITH` as PlusCal
                     // separators.
@@ -259,7 +275,7 @@ impl ExprPrinter<'_> {
             }
             ExprKind::Lambda(names, body) => {
                 let names: Vec<_> = names.iter().map(|n| self.bound(*n).text.to_string()).collect();
-                ExprText::new(format!("LAMBDA {} : {}", names.join(", "), self.print(body)), OPEN)
+                self.open(&format!("LAMBDA {} :", names.join(", ")), body)
             }
         }
     }
@@ -281,7 +297,7 @@ impl ExprPrinter<'_> {
     }
 
     fn fields(&self, fields: &[(Symbol, Expr)], separator: &str) -> String {
-        fields.iter().map(|(n, e)| format!("{n} {separator} {}", self.print(e))).collect::<Vec<_>>().join(", ")
+        pretty::list(fields.iter().map(|(n, e)| format!("{n} {separator} {}", self.print(e))))
     }
 
     /// Prints an operator application according to its fixity. User-defined operators may be symbols such as `++`, too.
@@ -299,11 +315,12 @@ impl ExprPrinter<'_> {
                         _ => false,
                     };
                     let left = self.text(a).as_operand(if associative && same { low } else { high + 1 });
-                    let space = if name == ".." { "" } else { " " };
-                    return ExprText::new(
-                        format!("{left}{space}{name}{space}{}", self.text(b).as_operand(high + 1)),
-                        low,
-                    );
+                    let right = self.text(b).as_operand(high + 1);
+                    let text = match name {
+                        ".." => format!("{left}..{right}"),
+                        _ => group(format!("{left}{FILL}{name} {right}")),
+                    };
+                    return ExprText::new(text, low);
                 }
             }
             [a] => {
@@ -319,6 +336,16 @@ impl ExprPrinter<'_> {
         }
         self.call(name, args)
     }
+}
+
+/// Returns one clause of an `EXCEPT`: `!path = value`.
+pub(crate) fn update(path: &str, value: &str) -> String {
+    hang(&format!("!{path} ="), value)
+}
+
+/// Returns `[base EXCEPT …]` with the given clauses.
+pub(crate) fn except(base: &str, updates: impl IntoIterator<Item = String>) -> String {
+    hang(&format!("[{base} EXCEPT"), &(pretty::list(updates) + "]"))
 }
 
 /// Returns `text` as a TLA+ string literal.

@@ -1,399 +1,294 @@
 //! The fallback for long critical sections: encodes a list of steps as a single choice from a set of outcomes.
 //!
 //! `pcal.trans` limits how deeply statements nest, and staging nests each step inside the `with` bindings that it uses.
-//! A list of steps that would exceed the limit is folded instead. A record holds the values that the steps assign or
-//! choose. Each step maps a set of such records to the next set, and the section continues with one element of the last
-//! set:
+//! A list of steps that would exceed the limit is folded instead. A *state* is a record of the values that the steps
+//! assign or choose. Each step maps a state to the next one, or to a set of states if the step can choose or block.
+//! The steps of a macro become an operator, and the section continues with one of the final states:
 //!
 //! ```text
-//! if (c) { x := x + 1 };  either { x := 0 } or { await x > 1 };  …
-//! ⇒ with (now2 \in {LET
-//!       now == {IF c THEN [s EXCEPT !.x1 = s.x1 + 1] ELSE s : s \in {[x1 |-> x]}}
-//!       IN UNION {{[s EXCEPT !.x1 = 0]} \cup (IF s.x1 > 1 THEN {s} ELSE {}) : s \in now}};
-//!       …; now9 \in …) { x := now9.x1 }
+//! Reset(1);  either { x := 0 } or { await x > 1 };  …
+//! ⇒ with (new \in LET Reset(s, n) == [s EXCEPT !.x = n, !.y = 0]
+//!                  IN LET old == [x |-> x, y |-> y]
+//!                         afterReset == {Reset(old, 1)}
+//!                     IN UNION {{[s EXCEPT !.x = 0]} \cup (IF s.x > 1 THEN {s} ELSE {}) : s \in afterReset}) {
+//!     x := new.x || y := new.y }
 //! ```
 //!
-//! The size of the text and the time taken are linear in the number of steps, and paths with equal results collapse
-//! into one record. Folding differs from the normal translation in one respect: a value that the list binds and the
-//! section's terminator mentions is evaluated even on paths that do not use it.
+//! The module [`steps`] translates the steps to a list of items, [`sequence`] composes the items, and [`term`] prints
+//! the result. The size of the text and the time taken are linear in the number of steps, and paths with equal results
+//! collapse into one state. Folding differs from the normal translation in one respect: a value that the list binds and
+//! the section's terminator mentions is evaluated even on paths that do not use it.
 
-use std::cell::Cell;
-use std::collections::{HashMap, HashSet};
+mod operators;
+mod sequence;
+mod steps;
+mod term;
 
+use std::collections::HashSet;
+
+use self::operators::Operator;
+use self::sequence::{chain, compose, Item};
+use self::term::{Names, Term};
 use super::expr::ExprText;
-use super::layout::{BindingKind, PrintedBinding, BREAK};
+use super::layout::{has_word, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lookahead::{assigned_variables, SectionRemainder};
+use super::marks::Mark;
+use super::merge::FlatItem;
+use super::pretty::{self, group, BREAK};
 use super::stage::{Stager, StagingEnv};
+use crate::base::fresh_name::fresh_name;
 use crate::base::symbol::Symbol;
+use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::normal::{Block, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, VariableId};
+use crate::ir::resolved::{ExprKind, VariableId};
 
-/// The fields of the outcome record, the TLA+ record that holds the result of running a list of steps.
+/// The blocks of a critical section that are folded.
+#[derive(Clone, Copy)]
+pub(super) enum Folding {
+    Never,
+    /// The blocks whose own steps would nest more than [`MAX_UNFOLDED_DEPTH`] levels deep.
+    DeepBlocks,
+    /// The blocks with more than [`MAX_UNFOLDED_STEPS`] steps.
+    LongBlocks,
+}
+
+/// The size up to which a block is never folded, in steps, including nested steps.
+const MAX_UNFOLDED_STEPS: usize = 8;
+
+/// The nesting depth up to which a block is folded only as a last resort.
+const MAX_UNFOLDED_DEPTH: usize = 15;
+
+/// The number of leading guards and choices of a folded block that may remain PlusCal statements.
+const MAX_LEADING_STEPS: usize = 3;
+
+/// The number of stages per `with` binding. TLC evaluates the stages of one binding by recursion, which its stack
+/// limits. A binding has more stages only if there would otherwise be more than [`MAX_CHUNKS`] bindings.
+const CHUNK_SIZE: usize = 25;
+
+/// The maximum number of `with` bindings for a folded block. Each adds a level of nesting, which `pcal.trans` limits.
+const MAX_CHUNKS: usize = 20;
+
+/// The comment above a folded block.
+const EXPLANATION: [&str; 3] = [
+    "This step would nest too deeply for pcal.trans, so an expression computes the set of its",
+    "outcomes. A record holds the variables that the step assigns. Each statement or macro maps such",
+    "a record to the next one, or to a set of records if it can choose or block.",
+];
+
+/// A field of the state.
+struct Field {
+    /// The variable that the steps assign, or the name that the steps bind and the block's terminator uses.
+    of: FreeName,
+    name: String,
+    encoding: Encoding,
+}
+
+/// The way in which a value is stored in a state.
 ///
-/// Each variable that the steps assign has a field. A name that the steps bind has a field only if the block's
-/// terminator (the control transfer after the steps) uses it.
-struct OutcomeFields {
-    variables: Vec<(VariableId, OutcomeField)>,
-    bounds: Vec<(BoundId, OutcomeField)>,
-    /// A counter that gives each assignment its own tag. The tag is the `n` in the pair `<<n, value>>` that a
-    /// [`FieldEncoding::Tagged`] field stores.
-    tag_count: Cell<usize>,
-}
-
-impl OutcomeFields {
-    /// Returns the field of the outcome record that holds the value of `bound`. A bound name has a field only if the
-    /// control transfer at the end of the block uses it, so the result is `None` for other names.
-    fn for_bound(&self, bound: BoundId) -> Option<&OutcomeField> {
-        self.bounds.iter().find(|(b, _)| *b == bound).map(|(_, field)| field)
-    }
-
-    /// Returns the TLA+ text to store in `field` when it is assigned `value`. Depending on the field's encoding, this
-    /// is `value` itself or a pair `<<tag, value>>`.
-    fn encode(&self, field: &OutcomeField, value: &str) -> String {
-        match field.encoding {
-            FieldEncoding::Plain => value.to_owned(),
-            FieldEncoding::Optional => format!("<<1, {value}>>"),
-            FieldEncoding::Tagged => {
-                self.tag_count.set(self.tag_count.get() + 1);
-                format!("<<{}, {value}>>", self.tag_count.get())
-            }
-        }
-    }
-}
-
-/// A field of the TLA+ record that describes one possible outcome of a list of statements. The field holds a value that
-/// the statements assign or choose.
-struct OutcomeField {
-    name: ExprText,
-    encoding: FieldEncoding,
-}
-
-/// The way in which a value is stored in an outcome record. An outcome record describes one possible result of running
-/// a list of statements, and has a field for each value that they assign or choose.
-///
-/// The translation puts these records into a set, so TLC compares them, and it fails on values of different types.
-/// Storing a value as `<<tag, value>>` prevents this, because TLC then compares two values only if their tags are
-/// equal.
+/// The translation puts states into sets, so TLC compares them, and it fails on values of different types. TLC compares
+/// the elements of two tuples only if the tuples have the same length, and stops at the first difference.
 #[derive(Clone, Copy, PartialEq)]
-enum FieldEncoding {
-    /// The record field holds the value directly, not wrapped in a `<<tag, value>>` pair.
+enum Encoding {
+    /// The value itself.
     Plain,
-    /// An optional value: `<<0, 0>>` until the field is set, and `<<1, value>>` afterwards.
+    /// The Boolean result of a read, or `FALSE` before the read.
+    Flag,
+    /// `<<>>` until the field is set, and `<<value>>` afterwards.
     Optional,
-    /// The encoding for a variable that holds values of different types: `<<n, value>>`. Each assignment has its own
-    /// tag `n`, so TLC never compares values that come from different assignments.
+    /// `<<n, value>>`, for a variable that holds values of different types. Each assignment has its own tag `n`, so TLC
+    /// never compares values that come from different assignments.
     Tagged,
 }
 
-impl OutcomeField {
-    /// Returns the text to put after `record.` to read this field's value. It is the field's name, followed by `[2]` if
-    /// the field stores a pair `<<tag, value>>`.
-    fn value_path(&self) -> String {
-        format!("{}{}", self.name.text, if self.encoding == FieldEncoding::Plain { "" } else { "[2]" })
+impl Field {
+    /// Returns the path from a state to the field's value, such as `.x` or `.x[2]`.
+    fn path(&self) -> String {
+        let index = match self.encoding {
+            Encoding::Plain | Encoding::Flag => "",
+            Encoding::Optional => "[1]",
+            Encoding::Tagged => "[2]",
+        };
+        format!(".{}{index}", self.name)
+    }
+
+    /// Makes the code that is printed with `env` read the field's value from `state`.
+    fn read_from(&self, state: &str, env: &mut StagingEnv) {
+        let text = format!("{state}{}", self.path());
+        if let FreeName::Variable(variable) = self.of {
+            env.names.variables.insert(variable, Symbol::from(text));
+        } else if let FreeName::Bound(bound) = self.of {
+            env.names.bounds.insert(bound, ExprText::atom(text));
+        }
     }
 }
 
-/// A run of consecutive steps that are translated together. Usually this is a single step. If a step binds a name that
-/// has no field in the outcome record, its unit extends to the last step that uses the name.
-type Unit<'s> = &'s [Step];
-
-/// The number of units (runs of steps) per chunk. Folding splits a long critical section into chunks, and prints each
-/// chunk as one nested expression.
-///
-/// The chunks are made larger only if there would otherwise be more than [`MAX_CHUNKS`] of them.
-const CHUNK_SIZE: usize = 10;
-
-/// The maximum number of pieces (chunks) into which a long critical section is split when it is translated to a set of
-/// outcomes. Each chunk becomes one `with` binding and adds a level of nesting, which `pcal.trans` limits.
-const MAX_CHUNKS: usize = 20;
+/// The translator of one folded block.
+struct Folder<'s, 'l> {
+    stager: &'s mut Stager<'l>,
+    fields: Vec<Field>,
+    /// The number of [`Encoding::Tagged`] values so far.
+    tag_count: usize,
+    names: Names,
+    /// The operators for the macros, each after those that it calls.
+    operators: Vec<Operator>,
+}
 
 impl Stager<'_> {
-    /// Translates the steps of `block` into `with` bindings, and returns the bindings outermost first.
+    /// Returns `true` if `block` is to be folded.
+    pub(super) fn should_fold(&mut self, block: &Block, env: &StagingEnv) -> bool {
+        let is_long = || {
+            let mut count = 0;
+            block.steps.iter().for_each(|s| s.each(&mut |_| count += 1));
+            count > MAX_UNFOLDED_STEPS
+        };
+        match self.folding {
+            Folding::Never => false,
+            Folding::LongBlocks => is_long(),
+            Folding::DeepBlocks => {
+                let rest = SectionRemainder { steps: &[], end: Some(&block.end), outer: None };
+                let unfolded = self.scoped(|cx| {
+                    cx.list(&block.steps, rest, env.clone(), &mut |cx, mut env| {
+                        Vec::from_iter(cx.flush(&mut env, None))
+                    })
+                });
+                is_long() && PlusCalStatement::depth(&unfolded) > MAX_UNFOLDED_DEPTH
+            }
+        }
+    }
+
+    /// Translates the steps of `block` into statements and `with` bindings, of which the last chooses an outcome.
     ///
-    /// The bindings compute the set of possible outcomes of the steps, each as a record. The last binding chooses one
-    /// record from that set.
-    ///
-    /// Also updates `env`, so that later code reads from the chosen record. This affects each variable that the steps
+    /// Also updates `env`, so that later code reads from that outcome. This affects each variable that the steps
     /// assign, and each bound name that the block's terminator uses.
-    pub(super) fn fold(&mut self, block: &Block, env: &mut StagingEnv) -> Vec<PrintedBinding> {
-        let variables: Vec<_> = assigned_variables(&[&block.steps]).into_iter().map(|v| (v, self.field(v))).collect();
+    pub(super) fn fold(&mut self, block: &Block, env: &mut StagingEnv) -> Vec<FlatItem> {
         self.lowered.is_folded.set(true);
+        let mut line = Vec::new();
+        let steps = &block.steps[self.leading_steps(&block.steps, env, &mut line)..];
+        line.push(FlatItem::Statement(PlusCalStatement::Comment(EXPLANATION.map(str::to_owned).into())));
+        let is_free = |name: &&str| !self.temporaries.contains(name) && !self.lowered.is_taken(name, self.position);
+        let names = Names::new(["s", "state"].into_iter().find(is_free).unwrap_or("st"));
+        let fields = self.fields(steps, block);
+        let new = self.fresh("new");
+        let mut folder = Folder { stager: self, fields, tag_count: 0, names, operators: Vec::new() };
+
+        let old = folder.names.add("old");
+        let start = Item::State(old, folder.initial_state(env));
+        let (items, last) = folder.items(steps, 0, env.clone(), old);
+        let (mut set, stages) = compose(std::iter::once(start).chain(items).collect(), last, &mut folder.names);
+        let size = CHUNK_SIZE.max(stages.len().div_ceil(MAX_CHUNKS));
+        let mut stages = stages.into_iter().peekable();
+        loop {
+            let chunk = chain(set, stages.by_ref().take(size), &mut folder.names);
+            let value = folder.with_operators(&chunk.into_set());
+            if stages.peek().is_none() {
+                let name = new.text.to_string();
+                line.push(FlatItem::Bind(PrintedBinding { name, kind: BindingKind::Choice, value, origin: None }));
+                break;
+            }
+            let name = folder.stager.fresh("outcomes");
+            line.push(FlatItem::strict(&name, format!("{{{value}}}")));
+            set = Term::text(name.text.to_string(), true);
+        }
+        for field in &folder.fields {
+            field.read_from(&new.text, env);
+            if let FreeName::Variable(v) = field.of {
+                folder.stager.set_pending(env, v, ExprText::atom(format!("{}{}", new.text, field.path())));
+            }
+        }
+        line
+    }
+
+    /// Appends the guards and choices at the start of `steps` to `line`, and returns their number.
+    fn leading_steps(&mut self, steps: &[Step], env: &mut StagingEnv, line: &mut Vec<FlatItem>) -> usize {
+        let marks = &self.lowered.marks;
+        let is_plain = |step: &&Step| {
+            matches!(step, Step::Await(_) | Step::Assert(_) | Step::Pick { .. })
+                && !marks.of_step(step).iter().any(|mark| matches!(mark, Mark::Expansion(use_) if use_.is_call))
+        };
+        let count = steps.iter().take(MAX_LEADING_STEPS).take_while(is_plain).count();
+        for step in &steps[..count] {
+            line.extend(Self::comments(marks.of_step(step)).map(FlatItem::Statement));
+            self.flatten(step, None, env, line);
+        }
+        count
+    }
+
+    /// Returns the fields of the state for `steps`, the last steps of `block`.
+    fn fields(&self, steps: &[Step], block: &Block) -> Vec<Field> {
         let mut at_end = HashSet::new();
         let end = Block { steps: Vec::new(), end: block.end.clone() };
-        end.each_expr(&mut |e| at_end.extend(mentioned_bounds(e)));
-        let bounds = block.steps.iter().filter_map(|step| match step {
-            Step::Let { bound, .. } | Step::Pick { bound, .. } => at_end.contains(bound).then_some(*bound),
-            _ => None,
-        });
-        let bounds = bounds.map(|b| {
-            let name = self.fresh(&self.lowered.model.bound(b).name.clone());
-            (b, OutcomeField { name, encoding: FieldEncoding::Optional })
-        });
-        let fields = OutcomeFields { variables, bounds: bounds.collect(), tag_count: Cell::default() };
-        let mut start: Vec<String> = Vec::new();
-        for (v, field) in &fields.variables {
-            let value = match field.encoding {
-                FieldEncoding::Plain => self.printer(env).variable_name(*v).to_string(),
-                FieldEncoding::Optional => "<<0, 0>>".to_owned(),
-                FieldEncoding::Tagged => format!("<<0, {}>>", self.printer(env).variable_name(*v)),
-            };
-            start.push(format!("{} |-> {value}", field.name.text));
-        }
-        start.extend(fields.bounds.iter().map(|(_, field)| format!("{} |-> <<0, 0>>", field.name.text)));
-        // TLA+ has no empty record literal, so a list that assigns and chooses nothing gets a dummy field.
-        if start.is_empty() {
-            start.push("none |-> 0".to_owned());
-        }
-        let units = units(&block.steps, &fields);
-        let size = CHUNK_SIZE.max(units.len().div_ceil(MAX_CHUNKS));
-        let mut bindings = Vec::new();
-        let mut now = format!("{{[{}]}}", start.join(", "));
-        let chunks: Vec<_> = units.chunks(size).collect();
-        for (n, chunk) in chunks.iter().enumerate() {
-            let set = self.fold_units(chunk, &fields, env, &FoldInput::Many(now));
-            let last = n + 1 == chunks.len();
-            let name = self.fresh("now").text.to_string();
-            let (kind, value) =
-                if last { (BindingKind::Choice, set) } else { (BindingKind::Strict, format!("{{{set}}}")) };
-            bindings.push(PrintedBinding { name: name.clone(), kind, value, origin: None });
-            now = name;
-        }
-        self.map_to_fields(&fields, env, &now);
-        for (v, _) in &fields.variables {
-            let text = env.names.variables.get(v).copied().unwrap_or_default();
-            self.set_pending(env, *v, ExprText::atom(text));
-        }
-        bindings
-    }
-
-    /// Chooses the name and encoding of the record field that holds the new value of `variable`. The record describes
-    /// one possible outcome of a list of statements.
-    fn field(&mut self, variable: VariableId) -> OutcomeField {
-        let name = self.stem(variable);
-        let encoding = if self.lowered.read_temporaries.contains(&variable) {
-            FieldEncoding::Optional
-        } else if self.lowered.incomparable.contains(&self.lowered.model.variable(variable).span) {
-            FieldEncoding::Tagged
-        } else {
-            FieldEncoding::Plain
+        end.each_expr(&mut |e| at_end.extend(free_names(e, &HashSet::new())));
+        let mut used = HashSet::new();
+        let mut field = |of, stem: Symbol, encoding| Field {
+            of,
+            name: fresh_name(&stem, |name| used.insert(name.to_owned())),
+            encoding,
         };
-        OutcomeField { name: self.fresh(&name), encoding }
-    }
-
-    /// Makes the following code read its variables from the TLA+ record named `record`. For each variable and bound
-    /// name in `fields`, `env` is updated to print a field access, such as `s.x1` for `x`.
-    fn map_to_fields(&self, fields: &OutcomeFields, env: &mut StagingEnv, record: &str) {
-        for (v, field) in &fields.variables {
-            env.names.variables.insert(*v, Symbol::from(format!("{record}.{}", field.value_path())));
+        let variables = assigned_variables(&[steps]).into_iter();
+        let mut fields: Vec<_> =
+            variables.map(|v| field(FreeName::Variable(v), self.stem(v), self.encoding(v, steps))).collect();
+        for step in steps {
+            let (Step::Let { bound, .. } | Step::Pick { bound, .. }) = step else { continue };
+            if at_end.contains(&FreeName::Bound(*bound)) {
+                // The name may be a PlusCal keyword, which `bound_name` avoids.
+                let name = self.lowered.bound_name(&self.lowered.model.bound(*bound).name, &HashSet::new(), 0);
+                fields.push(field(FreeName::Bound(*bound), name.to_symbol(), Encoding::Optional));
+            }
         }
-        for (b, field) in &fields.bounds {
-            env.names.bounds.insert(*b, ExprText::atom(format!("{record}.{}", field.value_path())));
+        fields
+    }
+
+    fn encoding(&self, of: VariableId, steps: &[Step]) -> Encoding {
+        if !self.lowered.read_temporaries.contains(&of) {
+            let is_mixed = self.lowered.incomparable.contains(&self.lowered.model.variable(of).span);
+            return if is_mixed { Encoding::Tagged } else { Encoding::Plain };
         }
+        let mut encoding = Encoding::Flag;
+        for step in steps {
+            step.each(&mut |step| {
+                let Step::Assign { variable, value, .. } = step else { return };
+                if *variable == of && !matches!(value.kind, ExprKind::Bool(_)) {
+                    encoding = Encoding::Optional;
+                }
+            });
+        }
+        encoding
     }
+}
 
-    fn fold_list(&mut self, steps: &[Step], fields: &OutcomeFields, env: &StagingEnv, from: &FoldInput) -> String {
-        self.fold_units(&units(steps, fields), fields, env, from)
-    }
-
-    /// Returns a TLA+ expression for the set of all outcomes of running `units`, which are groups of steps, in order.
-    /// An outcome is a record of variable values. `from` holds the outcomes of the preceding steps.
-    fn fold_units(&mut self, units: &[Unit<'_>], fields: &OutcomeFields, env: &StagingEnv, from: &FoldInput) -> String {
-        let mut definitions: Vec<String> = Vec::new();
-        let mut now = from.clone();
-        for (n, unit) in units.iter().enumerate() {
-            let mut env = env.clone();
-            let (record, over) = match &now {
-                FoldInput::One(record) => (*record, None),
-                FoldInput::Many(set) => (self.fresh("s").to_symbol(), Some(set.clone())),
+impl Folder<'_, '_> {
+    /// Returns the state before the first step.
+    fn initial_state(&self, env: &StagingEnv) -> Term {
+        let field = |field: &Field| {
+            let value = match (field.encoding, field.of) {
+                (Encoding::Plain, FreeName::Variable(v)) => self.stager.printer(env).variable_name(v).to_string(),
+                (Encoding::Tagged, FreeName::Variable(v)) => {
+                    format!("<<0, {}>>", self.stager.printer(env).variable_name(v))
+                }
+                (Encoding::Flag, _) => "FALSE".to_owned(),
+                (Encoding::Optional | Encoding::Plain | Encoding::Tagged, _) => "<<>>".to_owned(),
             };
-            self.map_to_fields(fields, &mut env, &record);
-            let outcome = self.fold_unit(unit, fields, &env, &record);
-            let set = match (over, outcome) {
-                (None, outcome) => outcome.into_set(),
-                (Some(set), FoldOutput::One(one)) => format!("{{{one} : {record} \\in {set}}}"),
-                (Some(set), FoldOutput::Set(some)) => format!("UNION {{{some} : {record} \\in {set}}}"),
-            };
-            if n + 1 < units.len() {
-                let name = self.fresh("now").text.to_string();
-                definitions.push(format!("{name} == {set}"));
-                now = FoldInput::Many(name);
-            } else if definitions.is_empty() {
-                return set;
-            } else {
-                let lines: Vec<_> = definitions.iter().map(|d| format!("{BREAK}{d}")).collect();
-                return format!("LET{}{BREAK}IN {set}", lines.concat());
-            }
-        }
-        match now {
-            FoldInput::One(record) => format!("{{{record}}}"),
-            FoldInput::Many(set) => set,
-        }
+            format!("{} |-> {value}", field.name)
+        };
+        // TLA+ has no empty record literal, so a list that assigns and chooses nothing gets a dummy field.
+        let fields =
+            if self.fields.is_empty() { "none |-> 0".to_owned() } else { pretty::list(self.fields.iter().map(field)) };
+        Term::text(format!("[{fields}]"), false)
     }
 
-    /// Returns a TLA+ expression for the outcomes of `unit`, a group of consecutive steps. An outcome is a record of
-    /// variable values. `record` names the record that holds the values before the steps.
-    fn fold_unit(&mut self, unit: Unit<'_>, fields: &OutcomeFields, env: &StagingEnv, record: &Symbol) -> FoldOutput {
-        match unit {
-            [Step::Let { bound, value, author }, rest @ ..] if fields.for_bound(*bound).is_none() => {
-                let mut env = env.clone();
-                let later = SectionRemainder { steps: rest, end: None, outer: None };
-                if self.try_inline(&mut env, *bound, value, *author, &later) {
-                    return self.fold_branch(rest, fields, &env, record);
-                }
-                let value = self.print(&env, value);
-                let name = self.bind(&mut env, *bound);
-                let rest = self.fold_list(rest, fields, &env, &FoldInput::One(*record));
-                FoldOutput::Set(format!("LET {} == {value} IN {rest}", name.text))
-            }
-            [Step::Pick { bound, set }, rest @ ..] if fields.for_bound(*bound).is_none() => {
-                let mut env = env.clone();
-                let set = self.printer(&env).text(set).as_operand(6);
-                let name = self.bind(&mut env, *bound);
-                let rest = self.fold_list(rest, fields, &env, &FoldInput::One(*record));
-                FoldOutput::Set(format!("UNION {{{rest} : {} \\in {set}}}", name.text))
-            }
-            [step] => self.fold_step(step, fields, env, record),
-            _ => FoldOutput::One(record.to_string()),
-        }
-    }
-
-    /// Returns a TLA+ expression for the possible variable values after `list`, one branch of an `if` or `either`.
-    /// `record` names the TLA+ record that holds the values before the branch.
-    fn fold_branch(&mut self, list: &[Step], fields: &OutcomeFields, env: &StagingEnv, record: &Symbol) -> FoldOutput {
-        match units(list, fields)[..] {
-            [] => FoldOutput::One(record.to_string()),
-            [one] => self.fold_unit(one, fields, env, record),
-            _ => FoldOutput::Set(self.fold_list(list, fields, env, &FoldInput::One(*record))),
-        }
-    }
-
-    /// Returns a TLA+ expression for the possible variable values after `step`. `record` names the TLA+ record that
-    /// holds the values before the step.
-    fn fold_step(&mut self, step: &Step, fields: &OutcomeFields, env: &StagingEnv, record: &Symbol) -> FoldOutput {
-        let here = FoldInput::One(*record);
-        match step {
-            Step::Assign { variable, path, value, .. } => {
-                let field = fields.variables.iter().find(|(v, _)| v == variable).map(|(_, field)| field);
-                let p = self.printer(env);
-                FoldOutput::One(match field {
-                    Some(field) if path.is_empty() => {
-                        format!("[{record} EXCEPT !.{} = {}]", field.name.text, fields.encode(field, &p.print(value)))
-                    }
-                    Some(field) if field.encoding == FieldEncoding::Tagged => {
-                        let new =
-                            format!("[{record}.{} EXCEPT !{} = {}]", field.value_path(), p.path(path), p.print(value));
-                        format!("[{record} EXCEPT !.{} = {}]", field.name.text, fields.encode(field, &new))
-                    }
-                    Some(field) => {
-                        format!("[{record} EXCEPT !.{}{} = {}]", field.value_path(), p.path(path), p.print(value))
-                    }
-                    None => record.to_string(),
-                })
-            }
-            Step::Let { bound, value, .. } => FoldOutput::One(match fields.for_bound(*bound) {
-                Some(field) => {
-                    let value = fields.encode(field, &self.print(env, value));
-                    format!("[{record} EXCEPT !.{} = {value}]", field.name.text)
-                }
-                None => record.to_string(),
-            }),
-            Step::Pick { bound, set } => {
-                let set = self.printer(env).text(set).as_operand(6);
-                let element = self.fresh("e").text;
-                FoldOutput::Set(match fields.for_bound(*bound) {
-                    Some(field) => {
-                        let value = fields.encode(field, &element);
-                        format!("{{[{record} EXCEPT !.{} = {value}] : {element} \\in {set}}}", field.name.text)
-                    }
-                    None => format!("{{{record} : {element} \\in {set}}}"),
-                })
-            }
-            Step::Await(e) => FoldOutput::Set(format!("IF {} THEN {{{record}}} ELSE {{}}", self.print(env, e))),
-            Step::Assert(e) => {
-                let test = format!("Assert({}, \"an assertion of the model fails\")", self.print(env, e));
-                FoldOutput::Set(format!("IF {test} THEN {{{record}}} ELSE {{}}"))
-            }
-            Step::Print(e) => FoldOutput::Set(format!("IF PrintT({}) THEN {{{record}}} ELSE {{}}", self.print(env, e))),
-            Step::If(c, a, b) => {
-                let c = self.print(env, c);
-                match (self.fold_branch(a, fields, env, record), self.fold_branch(b, fields, env, record)) {
-                    (FoldOutput::One(a), FoldOutput::One(b)) => FoldOutput::One(format!("IF {c} THEN {a} ELSE {b}")),
-                    (a, b) => FoldOutput::Set(format!("IF {c} THEN {} ELSE {}", a.into_set(), b.into_set())),
-                }
-            }
-            Step::Either(arms) => {
-                let arms: Vec<_> =
-                    arms.iter().map(|a| format!("({})", self.fold_list(a, fields, env, &here))).collect();
-                FoldOutput::Set(arms.join(" \\cup "))
-            }
-            // Lowering has eliminated these steps.
-            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {
-                FoldOutput::One(record.to_string())
+    /// Prints `term` inside a `LET` that defines the operators that it needs.
+    fn with_operators(&mut self, term: &Term) -> String {
+        let body = self.names.print(self.stager, term);
+        let mut needed: Vec<&str> = Vec::new();
+        for operator in self.operators.iter().rev() {
+            if needed.iter().chain([&&*body]).any(|text| has_word(text, &operator.name)) {
+                needed.push(&operator.definition);
             }
         }
-    }
-}
-
-/// Splits a list of steps into units, which are runs of steps that can be folded separately.
-///
-/// A unit can pass a value to later units only through a field of the outcome record. Some bound names have no such
-/// field. The step that binds such a name must therefore share a unit with all steps that use it.
-fn units<'s>(steps: &'s [Step], fields: &OutcomeFields) -> Vec<Unit<'s>> {
-    let mut last_use: HashMap<BoundId, usize> = HashMap::new();
-    for (n, step) in steps.iter().enumerate() {
-        step.each(&mut |s| s.each_expr(&mut |e| last_use.extend(mentioned_bounds(e).into_iter().map(|b| (b, n)))));
-    }
-    let mut units = Vec::new();
-    let mut at = 0;
-    while at < steps.len() {
-        let mut end = at + 1;
-        let mut n = at;
-        while n < end {
-            if let Step::Let { bound, .. } | Step::Pick { bound, .. } = &steps[n] {
-                // A binding inside the unit extends the unit to the last use of its own name.
-                let last = last_use.get(bound).filter(|_| fields.for_bound(*bound).is_none());
-                end = last.map_or(end, |last| end.max(last + 1));
-            }
-            n += 1;
+        if needed.is_empty() {
+            return body;
         }
-        units.push(&steps[at..end]);
-        at = end;
-    }
-    units
-}
-
-/// Returns the bound names that an expression mentions.
-fn mentioned_bounds(e: &Expr) -> Vec<BoundId> {
-    let mut found = Vec::new();
-    e.any(&mut |e| {
-        if let ExprKind::Bound(b) | ExprKind::CallBound(b, _) = e.kind {
-            found.push(b);
-        }
-        false
-    });
-    found
-}
-
-/// The possible variable values before a list of steps, as TLA+ text: either the name of one record of values, or a set
-/// of such records.
-#[derive(Clone)]
-enum FoldInput {
-    One(Symbol),
-    Many(String),
-}
-
-/// The possible variable values after a step, as TLA+ text: either one record of values, or a set of such records. A
-/// step that can block or choose needs a set.
-enum FoldOutput {
-    One(String),
-    Set(String),
-}
-
-impl FoldOutput {
-    fn into_set(self) -> String {
-        match self {
-            FoldOutput::One(one) => format!("{{{one}}}"),
-            FoldOutput::Set(set) => set,
-        }
+        needed.reverse();
+        group(format!("LET {}{BREAK}{BREAK}IN {body}", group(needed.join(&format!("{BREAK}{BREAK}")))))
     }
 }

@@ -6,9 +6,11 @@
 use std::collections::HashMap;
 
 use super::lower::Lowerer;
+use super::merge::is_name_or_literal;
 use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
+use crate::middle::normalize::is_stable;
 
 /// The way to translate the `yield` statements of a mapping macro when the macro is expanded at a read or write.
 pub(super) enum YieldTarget {
@@ -20,6 +22,8 @@ pub(super) enum YieldTarget {
     /// Each `yield e` in the macro's `read` block becomes an assignment of `e` to the given temporary variable. The
     /// code after the expanded macro takes the result of the read from that variable.
     Assign(VariableId),
+    /// The result of the read is awaited: each `yield` of the given value continues, and each other `yield` blocks.
+    Await(bool),
     /// Each `yield e` becomes an assignment of `e` to the variable behind the mapping macro. The span locates the write
     /// that is being expanded.
     Write(Span),
@@ -36,13 +40,16 @@ pub(super) struct Instantiation<'c, 'a, 'd> {
     /// `read` block is expanded, or if the `write` block never mentions `$value`.
     pub(super) value: Option<Expr>,
     /// A map from each name that the macro binds, for example in a `with`, to its new id in this expansion. New ids
-    /// keep separate expansions of one macro apart.
+    /// keep separate expansions of one macro apart. A name that already has an entry gets that id.
     pub(super) renamed: HashMap<BoundId, BoundId>,
     pub(super) yields: YieldTarget,
 }
 
 impl Instantiation<'_, '_, '_> {
     fn rename(&mut self, bound: BoundId) -> BoundId {
+        if let Some(chosen) = self.renamed.get(&bound) {
+            return *chosen;
+        }
         let b = self.cx.lowered.model.bound(bound).clone();
         let fresh = self.cx.lowered.model.new_bound(b.name, b.span, b.arity);
         self.renamed.insert(bound, fresh);
@@ -101,8 +108,10 @@ impl Instantiation<'_, '_, '_> {
     fn step(&mut self, step: &Step) -> Option<Step> {
         Some(match step {
             Step::Let { bound, value, author } => {
+                // A name for a literal or a constant, such as a parameter of the macro, is replaced by its value.
+                let author = *author && !(is_name_or_literal(value) && is_stable(value));
                 let value = self.expr(value);
-                Step::Let { bound: self.rename(*bound), value, author: *author }
+                Step::Let { bound: self.rename(*bound), value, author }
             }
             Step::Pick { bound, set } => {
                 let set = self.expr(set);
@@ -127,7 +136,10 @@ impl Instantiation<'_, '_, '_> {
                     YieldTarget::Write(span) => {
                         Step::Assign { variable: self.target, path: self.path(&[]), value, group: None, span }
                     }
-                    YieldTarget::None => return None,
+                    YieldTarget::Await(wanted) if !matches!(value.kind, ExprKind::Bool(b) if b == wanted) => {
+                        Step::Await(self.cx.lowered.model.expr(ExprKind::Bool(false), value.span))
+                    }
+                    YieldTarget::Await(_) | YieldTarget::None => return None,
                 }
             }
             Step::Read { bound, parameter: global, span, .. } => {

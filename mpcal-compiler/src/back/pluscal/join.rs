@@ -13,6 +13,7 @@
 
 use super::layout::PlusCalStatement;
 use super::lookahead::{assigned_variables, SectionRemainder};
+use super::pretty;
 use super::stage::{Continuation, EmitEnd, Stager, StagingEnv};
 use crate::ir::normal::Step;
 use crate::ir::resolved::VariableId;
@@ -30,11 +31,12 @@ impl Stager<'_> {
         let (passed, finalized): (Vec<_>, Vec<_>) =
             assigned_variables(&[std::slice::from_ref(step)]).into_iter().partition(|v| self.is_needed(*v, &later));
         let name = self.fresh("rest").text;
+        self.join_names.insert(name.to_string());
         let branches = self
             .branches(step, &later, &continuation.env, &mut |cx, env| cx.leave_branch(env, &name, &passed, &finalized));
         finalized.iter().for_each(|v| self.mark_assigned(&mut continuation.env, *v));
         let parameters: Vec<_> = passed.iter().map(|v| self.stage(&mut continuation.env, *v).text).collect();
-        let head = format!("{name}({})", parameters.join(", "));
+        let head = format!("{name}({})", pretty::list(parameters));
         vec![PlusCalStatement::Join { head, rest: self.continue_with(continuation), branches }]
     }
 
@@ -48,7 +50,8 @@ impl Stager<'_> {
         after: &mut EmitEnd<'_>,
     ) -> Vec<PlusCalStatement> {
         let arm = |steps| {
-            self.list(steps, SectionRemainder { steps: &[], end: None, outer: Some(later) }, env.clone(), after)
+            let rest = SectionRemainder { steps: &[], end: None, outer: Some(later) };
+            self.scoped(|cx| cx.list(steps, rest, env.clone(), after))
         };
         let mut arms: Vec<_> = step.inner().into_iter().map(arm).collect();
         let Step::If(condition, ..) = step else { return vec![PlusCalStatement::Either(arms)] };
@@ -77,7 +80,7 @@ impl Stager<'_> {
             true => "FALSE".into(),
             false => self.printer(&env).variable_name(*v),
         };
-        let call = format!("{rest}({})", passed.iter().map(argument).collect::<Vec<_>>().join(", "));
+        let call = format!("{rest}({})", pretty::list(passed.iter().map(argument).map(|text| text.to_string())));
         assignment.into_iter().chain([PlusCalStatement::Continue { unchanged, call }]).collect()
     }
 }

@@ -1,9 +1,11 @@
 //! The output syntax tree for plain PlusCal statements, and its pretty-printer.
 //!
-//! Expressions in the tree are already text. The TLA+ back end uses the same tree and the same line wrapping.
+//! Expressions in the tree are already text, which [`pretty`] breaks into lines. The TLA+ back end uses the same tree.
 
 use std::fmt::Write;
 
+use super::expr::ExprText;
+use super::pretty::{self, group, hang, write_line, FILL, LINE};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::VariableId;
@@ -18,6 +20,8 @@ pub(crate) enum PlusCalStatement {
     Assert(String, Span),
     /// A `print e` statement.
     Print(String, Span),
+    /// The lines of a comment on the statements that follow.
+    Comment(Vec<String>),
     /// A `skip` statement.
     Skip,
     /// One or more simultaneous assignments: `x := e || y[i] := f`.
@@ -47,6 +51,10 @@ pub(crate) enum PlusCalStatement {
     /// It is printed as an `UNCHANGED` clause for the variables in `unchanged`, followed by `call`. That is the text of
     /// a call to the operator that holds the shared code.
     Continue { unchanged: Vec<VariableId>, call: String },
+    /// Statements that are printed as `head`, a call of a local operator. Used only in TLA+ output.
+    ///
+    /// The definition, `head == body`, precedes all statements of the critical section.
+    Action { comment: Vec<String>, head: String, body: Vec<PlusCalStatement> },
 }
 
 /// An assignment to a variable or to a part of it, such as `x[i] := e`.
@@ -57,7 +65,7 @@ pub(crate) struct Assignment {
     pub(crate) name: Symbol,
     /// The indices and fields after the variable, such as `[i]`. The path is empty if the whole variable is assigned.
     pub(crate) path: String,
-    pub(crate) value: String,
+    pub(crate) value: ExprText,
     /// The location of the assignment in the model, or `None` if it does not stem from exactly one statement.
     pub(crate) origin: Option<Span>,
 }
@@ -69,7 +77,7 @@ pub(crate) struct Call {
     pub(crate) procedure: usize,
     pub(crate) name: Symbol,
     /// The arguments, each with its location in the model.
-    pub(crate) arguments: Vec<(String, Span)>,
+    pub(crate) arguments: Vec<(ExprText, Span)>,
     /// The assignments that initialize the callee's local variables.
     ///
     /// Only TLA+ output prints them. In PlusCal, the procedure's declaration has the initializers.
@@ -127,6 +135,7 @@ impl PlusCalStatement {
                 PlusCalStatement::Await(..)
                 | PlusCalStatement::Assert(..)
                 | PlusCalStatement::Print(..)
+                | PlusCalStatement::Comment(_)
                 | PlusCalStatement::Skip => 0,
                 PlusCalStatement::Assign(_)
                 | PlusCalStatement::Call(..)
@@ -138,34 +147,44 @@ impl PlusCalStatement {
                 }
                 PlusCalStatement::Either(arms) => 1 + arms.iter().map(|a| Self::depth(a)).max().unwrap_or(0),
                 PlusCalStatement::While(_, inside) => Self::LOOP_DEPTH + Self::depth(inside),
-                PlusCalStatement::Labelled(_, _, list) => Self::depth(list),
+                PlusCalStatement::Labelled(_, _, list) | PlusCalStatement::Action { body: list, .. } => {
+                    Self::depth(list)
+                }
             })
             .max()
             .unwrap_or(0)
     }
 
+    /// Returns `true` if `list` has no statements other than comments.
+    pub(crate) fn is_blank(list: &[PlusCalStatement]) -> bool {
+        list.iter().all(|s| matches!(s, PlusCalStatement::Comment(_)))
+    }
+
     /// Returns `true` if `name` occurs as a whole word in an expression of this statement or of a nested statement.
-    fn mentions(&self, name: &str) -> bool {
+    pub(crate) fn mentions(&self, name: &str) -> bool {
         let inside = |list: &[PlusCalStatement]| list.iter().any(|s| s.mentions(name));
         match self {
             PlusCalStatement::Await(e, _) | PlusCalStatement::Assert(e, _) | PlusCalStatement::Print(e, _) => {
                 has_word(e, name)
             }
-            PlusCalStatement::Assign(all) => all.iter().any(|a| has_word(&a.path, name) || has_word(&a.value, name)),
-            PlusCalStatement::Call(call, _) => call.arguments.iter().any(|(e, _)| has_word(e, name)),
-            PlusCalStatement::Skip | PlusCalStatement::Exit(_) => false,
+            PlusCalStatement::Assign(all) => {
+                all.iter().any(|a| has_word(&a.path, name) || has_word(&a.value.text, name))
+            }
+            PlusCalStatement::Call(call, _) => call.arguments.iter().any(|(e, _)| has_word(&e.text, name)),
+            PlusCalStatement::Comment(_) | PlusCalStatement::Skip | PlusCalStatement::Exit(_) => false,
             PlusCalStatement::With(b, list) => has_word(&b.value, name) || inside(list),
             PlusCalStatement::If(c, a, b, _) => has_word(c, name) || inside(a) || inside(b),
             PlusCalStatement::Either(arms) => arms.iter().any(|a| inside(a)),
             PlusCalStatement::While(c, list) => has_word(c, name) || inside(list),
-            PlusCalStatement::Labelled(_, _, list) => inside(list),
+            PlusCalStatement::Labelled(_, _, list) | PlusCalStatement::Action { body: list, .. } => inside(list),
             PlusCalStatement::Join { rest, branches, .. } => inside(branches) || inside(rest),
             PlusCalStatement::Continue { call, .. } => has_word(call, name),
         }
     }
 }
 
-fn has_word(text: &str, word: &str) -> bool {
+/// Returns `true` if `word` occurs in `text` other than as a part of a longer name.
+pub(crate) fn has_word(text: &str, word: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || c == '_';
     text.match_indices(word)
         .any(|(at, _)| !text[..at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part))
@@ -204,59 +223,6 @@ pub(crate) fn fall_through(list: &mut Vec<PlusCalStatement>, next: &SectionExit)
     }
 }
 
-/// The maximum line length, in characters. A line is longer only if it has no space to break at.
-const WIDTH: usize = 120;
-
-/// A marker character in the text of an expression that forces a line break.
-pub(crate) const BREAK: char = '\u{1f}';
-
-/// Appends `line` to `out`, breaking it at each [`BREAK`] and wherever it is too long.
-///
-/// A long line is broken at a space that is outside string literals and inside as few brackets as possible.
-/// Continuation lines get extra indentation.
-pub(crate) fn wrap(line: &str, out: &mut String) {
-    let indent = line.len() - line.trim_start().len();
-    let mut parts = line.split(BREAK);
-    wrap_part(parts.next().unwrap_or("").trim_end(), indent, out);
-    for part in parts {
-        let pad = " ".repeat(indent + 4);
-        wrap_part(&format!("{pad}{}", part.replace('\n', &format!("\n{pad}"))), indent, out);
-    }
-}
-
-fn wrap_part(line: &str, indent: usize, out: &mut String) {
-    if line.contains('\n') {
-        // Multi-line text was copied from the model, and keeps the author's line breaks.
-        let _ = writeln!(out, "{line}");
-        return;
-    }
-    for line in split_long_line(line.to_owned(), indent + 6) {
-        let _ = writeln!(out, "{line}");
-    }
-}
-
-/// Appends `text` to `out`, whose last line ends at `column`. Continuation lines are indented beyond that column.
-pub(crate) fn wrap_from(column: usize, text: &str, out: &mut String) {
-    for (n, line) in text.split([BREAK, '\n']).enumerate() {
-        let column = if n == 0 { column } else { column + 4 };
-        let lines = split_long_line(format!("{}{line}", " ".repeat(column)), column + 2).join("\n");
-        let _ = if n == 0 { write!(out, "{}", &lines[column..]) } else { write!(out, "\n{lines}") };
-    }
-}
-
-/// Splits `line` into lines of at most [`WIDTH`] characters where possible, indenting all but the first by `indent`
-/// spaces.
-fn split_long_line(line: String, indent: usize) -> Vec<String> {
-    let (mut lines, mut rest) = (Vec::new(), line);
-    while rest.chars().count() > WIDTH {
-        let Some(at) = break_at(&rest) else { break };
-        lines.push(rest[..at].to_owned());
-        rest = format!("{}{}", " ".repeat(indent), rest[at..].trim_start());
-    }
-    lines.push(rest);
-    lines
-}
-
 /// Appends each line of `lines` to `out`, indented by `spaces` spaces.
 pub(crate) fn indent(lines: &str, spaces: usize, out: &mut String) {
     for line in lines.lines() {
@@ -264,73 +230,31 @@ pub(crate) fn indent(lines: &str, spaces: usize, out: &mut String) {
     }
 }
 
-/// The tokens before which a line break is preferred.
-const BREAK_BEFORE: &[&str] = &["THEN ", "ELSE ", "IN ", "/\\ ", "\\/ ", "\\cup ", "\\o ", "=> ", ": "];
-
-/// Returns the byte offset of the best space at which to break `line`, or `None` if no space lies within [`WIDTH`].
-///
-/// Spaces are ranked by these criteria, where each later one only breaks ties:
-///
-/// 1. The space is past the middle of the maximum line width.
-/// 2. It is inside the fewest brackets.
-/// 3. It is next to a separator or an operator.
-/// 4. It is furthest to the right.
-fn break_at(line: &str) -> Option<usize> {
-    let text = line.len() - line.trim_start().len();
-    let (mut depth, mut in_string, mut escaped) = (0i32, false, false);
-    let mut best: Option<((bool, i32, bool), usize)> = None;
-    for (n, (at, c)) in line.char_indices().enumerate() {
-        if n > WIDTH {
-            break;
-        }
-        match c {
-            _ if in_string => {
-                in_string = c != '"' || escaped;
-                escaped = c == '\\' && !escaped;
-            }
-            '"' => in_string = true,
-            '(' | '[' | '{' => depth += 1,
-            ')' | ']' | '}' => depth -= 1,
-            ' ' if at > text => {
-                let after = &line[at + 1..];
-                let is_preferred =
-                    line[..at].ends_with([',', ';', ':']) || BREAK_BEFORE.iter().any(|word| after.starts_with(word));
-                let rank = (n <= WIDTH / 2, depth, !is_preferred);
-                if best.is_none_or(|(b, _)| rank <= b) {
-                    best = Some((rank, at));
-                }
-            }
-            _ => {}
-        }
-    }
-    best.map(|(_, at)| at)
-}
-
 /// Prints a statement list at indentation level `depth`. An empty list is printed as `skip`.
 pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
-    let pad = "  ".repeat(depth);
-    if list.is_empty() {
-        let _ = writeln!(out, "{pad}skip;");
-    }
+    let line = |text: &str, out: &mut String| write_line(2 * depth, text, out);
     for s in list {
         match s {
-            PlusCalStatement::Await(e, _) => wrap(&format!("{pad}await {e};"), out),
-            PlusCalStatement::Assert(e, _) => wrap(&format!("{pad}assert {e};"), out),
-            PlusCalStatement::Print(e, _) => wrap(&format!("{pad}print {e};"), out),
-            PlusCalStatement::Join { .. } | PlusCalStatement::Continue { .. } => {
-                unreachable!("joins are only made for TLA+")
+            PlusCalStatement::Await(e, _) => line(&format!("await {e};"), out),
+            PlusCalStatement::Assert(e, _) => line(&format!("assert {e};"), out),
+            PlusCalStatement::Print(e, _) => line(&format!("print {e};"), out),
+            PlusCalStatement::Join { .. } | PlusCalStatement::Continue { .. } | PlusCalStatement::Action { .. } => {
+                unreachable!("joins and actions are only made for TLA+")
             }
-            PlusCalStatement::Skip => wrap(&format!("{pad}skip;"), out),
+            PlusCalStatement::Comment(lines) => {
+                indent(&pretty::comment_lines(lines, 2 * depth).join("\n"), 2 * depth, out)
+            }
+            PlusCalStatement::Skip => line("skip;", out),
             PlusCalStatement::Assign(all) => {
-                let all: Vec<_> = all.iter().map(|a| format!("{}{} := {}", a.name, a.path, a.value)).collect();
-                wrap(&format!("{pad}{};", all.join(" || ")), out);
+                let all: Vec<_> =
+                    all.iter().map(|a| hang(&format!("{}{} :=", a.name, a.path), &a.value.text)).collect();
+                line(&format!("{};", all.join(&format!("{FILL}|| "))), out);
             }
             PlusCalStatement::Call(Call { name, arguments, .. }, exit) => {
-                let arguments: Vec<_> = arguments.iter().map(|(text, _)| text.as_str()).collect();
-                wrap(&format!("{pad}call {name}({});", arguments.join(", ")), out);
-                exit.iter().for_each(|exit| write_exit(exit, &pad, out));
+                line(&format!("call {name}({});", pretty::list(arguments.iter().map(|(e, _)| &*e.text))), out);
+                exit.iter().for_each(|exit| line(&exit_text(exit), out));
             }
-            PlusCalStatement::Exit(exit) => write_exit(exit, &pad, out),
+            PlusCalStatement::Exit(exit) => line(&exit_text(exit), out),
             PlusCalStatement::With(first, inside) => {
                 // Directly nested `with` statements are printed as one statement with several bindings.
                 let (mut bindings, mut inside) = (vec![first], inside);
@@ -338,70 +262,62 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
                     bindings.push(next);
                     inside = deeper;
                 }
-                let list: Vec<_> = bindings
-                    .iter()
-                    .map(|b| {
-                        format!("{} {} {}", b.name, if b.kind == BindingKind::Lazy { "=" } else { "\\in" }, b.value)
-                    })
-                    .collect();
-                let long = depth * 2 + list.iter().map(|b| b.chars().count() + 2).sum::<usize>() + 7 > WIDTH;
-                let separator = if long { format!(";{BREAK}") } else { "; ".to_owned() };
-                wrap(&format!("{pad}with ({}) {{", list.join(&separator)), out);
+                let binding = |b: &&PrintedBinding| {
+                    let head = format!("{} {}", b.name, if b.kind == BindingKind::Lazy { "=" } else { "\\in" });
+                    // A value of several lines starts on its own line, which leaves more room for it.
+                    match b.value.contains(pretty::BREAK) {
+                        true => group(format!("{head}{}{}", pretty::BREAK, b.value)),
+                        false => hang(&head, &b.value),
+                    }
+                };
+                let list: Vec<_> = bindings.iter().map(binding).collect();
+                line(&format!("with ({}) {{", group(list.join(&format!(";{LINE}")))), out);
                 write(inside, depth + 1, out);
-                let _ = writeln!(out, "{pad}}};");
+                line("};", out);
             }
-            PlusCalStatement::If(..) => {
-                write_if(s, &pad, depth, out);
-                let _ = writeln!(out, ";");
-            }
+            PlusCalStatement::If(..) => write_if(s, "", depth, out),
             PlusCalStatement::Either(arms) => {
                 for (n, arm) in arms.iter().enumerate() {
-                    let _ = if n == 0 { writeln!(out, "{pad}either {{") } else { writeln!(out, "{pad}}} or {{") };
+                    line(if n == 0 { "either {" } else { "} or {" }, out);
                     write(arm, depth + 1, out);
                 }
-                let _ = writeln!(out, "{pad}}};");
+                line("};", out);
             }
             PlusCalStatement::While(c, inside) => {
-                wrap(&format!("{pad}while ({c}) {{"), out);
+                line(&format!("while ({c}) {{"), out);
                 write(inside, depth + 1, out);
-                let _ = writeln!(out, "{pad}}};");
+                line("};", out);
             }
             PlusCalStatement::Labelled(comments, label, list) => {
-                for line in comments {
-                    let _ = writeln!(out, "{pad}{line}");
-                }
-                let _ = writeln!(out, "{pad}{label}");
+                indent(&comments.join("\n"), 2 * depth, out);
+                line(label, out);
                 write(list, depth + 1, out);
             }
         }
     }
+    if PlusCalStatement::is_blank(list) {
+        line("skip;", out);
+    }
 }
 
-fn write_exit(exit: &SectionExit, pad: &str, out: &mut String) {
-    let _ = match exit {
-        SectionExit::Goto(label) => writeln!(out, "{pad}goto {label};"),
-        SectionExit::Return => writeln!(out, "{pad}return;"),
-    };
+fn exit_text(exit: &SectionExit) -> String {
+    match exit {
+        SectionExit::Goto(label) => format!("goto {label};"),
+        SectionExit::Return => "return;".to_owned(),
+    }
 }
 
 /// Prints an `if` statement after the prefix `start`, flattening nested `if`s into an `else if` chain.
 fn write_if(s: &PlusCalStatement, start: &str, depth: usize, out: &mut String) {
     let PlusCalStatement::If(c, a, b, _) = s else { return };
-    let pad = "  ".repeat(depth);
-    wrap(&format!("{start}if ({c}) {{"), out);
+    write_line(2 * depth, &format!("{start}if ({c}) {{"), out);
     write(a, depth + 1, out);
-    match &b[..] {
-        [] => {
-            let _ = write!(out, "{pad}}}");
-        }
-        [nested @ PlusCalStatement::If(..)] => {
-            let start = format!("{pad}}} else ");
-            write_if(nested, &start, depth, out);
-        }
-        _ => {
-            let _ = writeln!(out, "{pad}}} else {{");
-            write(b, depth + 1, out);
-            let _ = write!(out, "{pad}}}");
-        }
+    if let [nested @ PlusCalStatement::If(..)] = &b[..] {
+        return write_if(nested, "} else ", depth, out);
     }
+    if !PlusCalStatement::is_blank(b) {
+        write_line(2 * depth, "} else {", out);
+        write(b, depth + 1, out);
+    }
+    write_line(2 * depth, "};", out);
 }

@@ -5,20 +5,24 @@
 //! `Await`, `Assert`, `Print`, `If` and `Either` steps, and no `ref` parameter remains.
 
 mod access;
+mod regions;
 
 use std::cell::Cell;
 use std::collections::{HashMap, HashSet, VecDeque};
 
+use self::regions::StartedRegions;
 use super::expr::{ExprText, Spellings};
 use super::hoist;
+use super::marks::Marks;
 use super::scope::FileScope;
 use super::symbols::{self, NameEntry};
 use super::tail_calls;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::fresh_name::fresh_name_after;
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
+use crate::ir::regions::RegionId;
 use crate::ir::resolved::{
     Argument, BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, PathStep, ProcedureId, Variable, VariableId,
     VariableKind,
@@ -39,6 +43,8 @@ pub(crate) struct LoweredAlgorithm {
     pub(crate) model: Model,
     /// The text to print for each variable and renamed bound name.
     pub(crate) names: Spellings,
+    /// The comments and macro uses of the model, attached to the steps that they describe.
+    pub(super) marks: Marks,
     /// The temporary variables that hold the results of reads through mapping macros. A read needs one if the macro has
     /// several `yield` statements.
     ///
@@ -47,8 +53,8 @@ pub(crate) struct LoweredAlgorithm {
     pub(crate) read_temporaries: HashSet<VariableId>,
     /// The names that were introduced to hold `$value`, the value written through a mapping macro.
     ///
-    /// A macro that mentions `$value` several times gets such a name, so that TLC evaluates the value only once. Only
-    /// TLA+ output does this. The set is empty for PlusCal output.
+    /// A macro that mentions `$value` several times gets such a name, so that the value is printed only once. In TLA+
+    /// output, TLC also evaluates it only once.
     pub(crate) write_values: HashSet<BoundId>,
     /// The declaration spans of the variables that are known to hold values of mixed types, which TLC cannot compare.
     pub(crate) incomparable: HashSet<Span>,
@@ -138,7 +144,10 @@ struct SpecializationKey {
 /// The state of the lowering pass.
 pub(crate) struct Lowerer<'a, 'd> {
     pub(crate) lowered: LoweredAlgorithm,
+    sources: &'a Sources,
     normal: &'a Normal,
+    /// The regions that contain a step of the current body that has been lowered.
+    entered: HashSet<RegionId>,
     /// A map from each procedure specialization requested so far to its index in `lowered.procedures`.
     signatures: HashMap<SpecializationKey, usize>,
     /// The worklist of specializations whose bodies are not yet lowered, each with its index.
@@ -151,6 +160,7 @@ pub(crate) struct Lowerer<'a, 'd> {
 
 /// Lowers a model and assigns its final names. Returns `None` if an error was reported.
 pub(crate) fn lower(
+    sources: &Sources,
     model: &Model,
     normal: &Normal,
     block: &ast::Block,
@@ -162,6 +172,7 @@ pub(crate) fn lower(
         language,
         model: model.clone(),
         names: Spellings::default(),
+        marks: Marks::default(),
         read_temporaries: HashSet::new(),
         write_values: HashSet::new(),
         incomparable: HashSet::new(),
@@ -176,7 +187,9 @@ pub(crate) fn lower(
     };
     let mut cx = Lowerer {
         lowered,
+        sources,
         normal,
+        entered: HashSet::new(),
         signatures: HashMap::new(),
         todo: VecDeque::new(),
         procedure_variables: HashSet::new(),
@@ -264,6 +277,7 @@ impl Lowerer<'_, '_> {
     }
 
     fn sections(&mut self, frame: &VariableMap, body: &Body) -> Vec<Section> {
+        self.entered.clear();
         body.sections
             .iter()
             .map(|s| Section {
@@ -279,12 +293,14 @@ impl Lowerer<'_, '_> {
 
     fn block(&mut self, frame: &VariableMap, block: &Block) -> Block {
         let steps = self.steps(frame, &block.steps);
+        let entered = self.enter(self.lowered.model.regions.of_end(&block.end));
         let end = match &block.end {
             End::Goto(jump) => End::Goto(jump.clone()),
             End::Return => End::Return,
             End::Call(procedure, arguments, to) => self.call(frame, *procedure, arguments, to.as_ref()),
             End::If(c, a, b) => {
-                let c = self.expr(frame, c);
+                let (mut c, marks) = (self.expr(frame, c), self.marks(entered.into_iter().map(|id| (id, 0))));
+                self.lowered.marks.add_to_condition(&mut self.lowered.model, &mut c, marks);
                 End::If(c, Box::new(self.block(frame, a)), Box::new(self.block(frame, b)))
             }
             End::Either(arms) => End::Either(arms.iter().map(|a| self.block(frame, a)).collect()),
@@ -465,8 +481,11 @@ impl Lowerer<'_, '_> {
     }
 
     fn steps(&mut self, frame: &VariableMap, list: &[Step]) -> Vec<Step> {
-        let mut out = Vec::new();
-        for step in list {
+        let (mut out, mut started) = (Vec::new(), StartedRegions::default());
+        let mut list = list.iter().peekable();
+        while let Some(step) = list.next() {
+            let statement = self.lowered.model.regions.of_step(step);
+            let (entered, start) = (self.enter(statement), out.len());
             match step {
                 Step::Let { bound, value, author } => {
                     out.push(Step::Let { bound: *bound, value: self.expr(frame, value), author: *author });
@@ -493,7 +512,10 @@ impl Lowerer<'_, '_> {
                 }
                 Step::Read { bound, parameter, indices, span } => {
                     let indices: Vec<_> = indices.iter().map(|e| self.expr(frame, e)).collect();
-                    self.read(frame, *bound, *parameter, indices, *span, &mut out);
+                    let read = access::Read { bound: *bound, parameter: *parameter, indices, span: *span };
+                    if self.read(frame, read, list.peek().copied(), &mut out) {
+                        list.next();
+                    }
                 }
                 Step::Write { parameter, indices, value, group, span } => {
                     let indices: Vec<_> = indices.iter().map(|e| self.expr(frame, e)).collect();
@@ -503,7 +525,9 @@ impl Lowerer<'_, '_> {
                 // These steps occur only in mapping macros, which `instantiate` expands.
                 Step::AssignMapped { .. } | Step::Yield(_) => {}
             }
+            self.extend_regions(&mut started, (statement, entered), start..out.len());
         }
+        self.mark_regions(started, &mut out);
         out
     }
 }

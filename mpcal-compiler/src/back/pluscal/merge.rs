@@ -5,12 +5,12 @@
 //! section is thus emitted once, rather than copied into every branch.
 
 use super::expr::{ExprText, ATOM};
-use super::layout::{with, BindingKind, PlusCalStatement, PrintedBinding};
+use super::layout::{has_word, with, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lookahead::{assigned_variables, mentions, SectionRemainder};
 use super::lower::TargetLanguage;
+use super::pretty::{conditional, flat};
 use super::stage::{Continuation, Stager, StagingEnv};
 use crate::base::source::Span;
-use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Expr, ExprKind, VariableId};
 
@@ -32,6 +32,10 @@ impl Stager<'_> {
             SectionRemainder { steps: continuation.steps, end: continuation.rest.end, outer: continuation.rest.outer };
         let split = split_assignments(step, &|v| self.is_needed(v, &later));
         let (step, residual) = split.as_ref().map_or((step, None), |(merged, residual)| (merged, Some(residual)));
+        // Flattening interleaves the statements of the branches, so their comments all come first.
+        for inner in step.inner().into_iter().flatten() {
+            inner.each(&mut |s| line.extend(Self::comments(self.lowered.marks.of_step(s)).map(FlatItem::Statement)));
+        }
         self.flatten(step, None, env, &mut line);
         let changed: Vec<_> =
             assigned_variables(&[std::slice::from_ref(step)]).into_iter().filter(|v| env.is_pending(*v)).collect();
@@ -54,13 +58,7 @@ impl Stager<'_> {
             self.mark_all_assigned(env, &[std::slice::from_ref(residual)]);
         }
         inside.extend(self.continue_with(continuation));
-        for item in line.into_iter().rev() {
-            inside = match item {
-                FlatItem::Bind(binding) => with(binding, inside),
-                FlatItem::Statement(s) => std::iter::once(s).chain(inside).collect(),
-            };
-        }
-        inside
+        nest(line, inside)
     }
 
     /// Converts `step` to branch-free bindings and statements, and appends them to `line`. If the step is inside a
@@ -88,7 +86,7 @@ impl Stager<'_> {
                 let set = self.print(env, set);
                 let name = self.bind(env, *bound);
                 // If the guard is false, choose from a dummy singleton, so that the choice neither blocks nor branches.
-                let set = guard.map_or(set.clone(), |g| format!("IF {} THEN {set} ELSE {{0}}", g.text));
+                let set = guard.map_or(set.clone(), |g| conditional(&[(&*g.text, &*set)], "{0}"));
                 line.push(FlatItem::element(&name, set));
             }
             Step::Await(e) => {
@@ -144,7 +142,7 @@ impl Stager<'_> {
     /// the output short, a long condition is bound to a name in `line`, and the name is returned instead.
     fn name_condition(&mut self, env: &StagingEnv, c: &Expr, line: &mut Vec<FlatItem>) -> ExprText {
         let text = self.text(env, c);
-        if text.text.len() <= 24 {
+        if flat(&text.text).len() <= 24 {
             return text;
         }
         let name = self.fresh("condition");
@@ -166,7 +164,7 @@ impl Stager<'_> {
         env: &mut StagingEnv,
         line: &mut Vec<FlatItem>,
     ) {
-        let mut ends = Vec::new();
+        let (mut ends, start) = (Vec::new(), line.len());
         for (test, steps) in arms {
             let mut inside = env.clone();
             for step in *steps {
@@ -180,12 +178,22 @@ impl Stager<'_> {
             let known = ends.iter().find(|e| e.is_pending(variable)).unwrap_or(env);
             let unread = |e: &&StagingEnv| self.lowered.read_temporaries.contains(&variable) && !e.is_pending(variable);
             let of = |e: &StagingEnv| self.printer(if unread(&e) { known } else { e }).variable_name(variable);
-            let values: Vec<Symbol> = ends.iter().map(of).collect();
-            let Some((last, others)) = values.split_last() else { continue };
-            let mut value = last.to_string();
-            for (test, other) in tests.iter().zip(others).rev() {
-                value = format!("IF {test} THEN {other} ELSE {value}");
+            let mut values: Vec<String> = ends.iter().map(|end| of(end).to_string()).collect();
+            // TLA+ output keeps each value apart, so that the source map leads from it to its assignment.
+            for n in (0..values.len()).filter(|_| self.lowered.language == TargetLanguage::PlusCal) {
+                let is_shared = |name: &str| {
+                    let other = |end: &StagingEnv| end.has_other_pending(variable, name);
+                    values.iter().filter(|value| *value == name).count() > 1 || ends.iter().any(other)
+                };
+                if let Some(at) = unused_binding(&line[start..], &values[n]).filter(|_| !is_shared(&values[n])) {
+                    let FlatItem::Bind(binding) = line.remove(start + at) else { continue };
+                    self.temporaries.release(&binding.name);
+                    values[n] = binding.value;
+                }
             }
+            let Some(last) = values.pop() else { continue };
+            let arms: Vec<_> = tests.iter().cloned().zip(values).collect();
+            let value = if arms.is_empty() { last } else { conditional(&arms, &last) };
             let name = self.stage(env, variable);
             // If the guard is false, the value must not be evaluated, so the binding stays lazy.
             let item = if guard.is_some() {
@@ -196,6 +204,24 @@ impl Stager<'_> {
             line.push(item.at(origin));
         }
     }
+}
+
+/// Returns the statements of `line`, followed by `inside`. Each binding encloses the statements that use it.
+pub(super) fn nest(line: Vec<FlatItem>, inside: Vec<PlusCalStatement>) -> Vec<PlusCalStatement> {
+    line.into_iter().rev().fold(inside, |inside, item| match item {
+        FlatItem::Bind(binding) => with(binding, inside),
+        FlatItem::Statement(s) => std::iter::once(s).chain(inside).collect(),
+    })
+}
+
+/// Returns the position in `line` of the lazy binding of `name`, unless a later item uses the name.
+fn unused_binding(line: &[FlatItem], name: &str) -> Option<usize> {
+    let at = line.iter().rposition(|item| match item {
+        FlatItem::Bind(binding) => binding.name == name || has_word(&binding.value, name),
+        FlatItem::Statement(statement) => statement.mentions(name),
+    })?;
+    matches!(&line[at], FlatItem::Bind(binding) if binding.name == name && binding.kind == BindingKind::Lazy)
+        .then_some(at)
 }
 
 /// Splits an `if` into two with the same condition, so that as few assignments as possible have to be flattened into

@@ -28,7 +28,7 @@ pub(crate) fn observe(
     out: &mut Diagnostics,
 ) -> Option<TranslatedNames> {
     let scope = FileScope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(model, normal, &file.block, &scope, lower::TargetLanguage::PlusCal, out)?;
+    let lowered = lower::lower(sources, model, normal, &file.block, &scope, lower::TargetLanguage::PlusCal, out)?;
     let name = |v: VariableId| lowered.names.variables.get(&v).copied().unwrap_or(lowered.model.variable(v).name);
     let mut names = TranslatedNames::default();
     // Maps each lowered process variable to the index of its process and the original variable.

@@ -2,20 +2,25 @@
 //!
 //! This module sets up a [`Stager`] for the section and keeps `while` loops where possible. If the result nests too
 //! deeply for `pcal.trans`, the section is translated again with *folding*, which encodes a long list of steps as one
-//! choice from the set of its outcomes (see `fold.rs`).
+//! choice from the set of its outcomes (see `fold.rs`). Only the deepest blocks are folded, unless that is not enough.
 
 use std::collections::{HashMap, HashSet};
 
 use super::expr::{ExprPrinter, Spellings};
+use super::fold::Folding;
 use super::layout::{fall_through, PlusCalStatement, SectionExit};
 use super::lower::LoweredAlgorithm;
 use super::stage::{Stager, StagingEnv};
+use super::temporaries::Temporaries;
 use super::MAX_NESTING;
 use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, End, Section, Step};
 use crate::ir::resolved::{BoundId, ExprKind, VariableId};
+
+/// The nesting depth of a TLA+ action beyond which its macro calls become [named actions](super::actions).
+const MAX_READABLE_NESTING: usize = 10;
 
 /// The information about the enclosing process or procedure that is needed to translate one of its critical sections.
 #[derive(Clone, Copy)]
@@ -58,9 +63,12 @@ pub(crate) fn pluscal_statements(
     // Allow a loop one extra level before folding. If the loop is too deep, the caller retries it as an `if`, which
     // nests one level less.
     let max_depth = MAX_NESTING + usize::from(targets.body.is_some());
-    if PlusCalStatement::depth(&statements) > max_depth {
+    for folding in [Folding::DeepBlocks, Folding::LongBlocks] {
+        if PlusCalStatement::depth(&statements) <= max_depth {
+            break;
+        }
         cx = stager(lowered, owner, section);
-        cx.should_fold = true;
+        cx.folding = folding;
         statements = cx.statements(&section.block, targets);
     }
     (!cx.assigns_before_call).then_some(statements)
@@ -75,7 +83,12 @@ pub(crate) fn tla_statements(
     section: &Section,
 ) -> Option<Vec<PlusCalStatement>> {
     let mut cx = stager(lowered, owner, section);
-    let statements = cx.block(&section.block, StagingEnv::start(owner.names));
+    let mut statements = cx.block(&section.block, StagingEnv::start(owner.names));
+    if PlusCalStatement::depth(&statements) > MAX_READABLE_NESTING {
+        cx = stager(lowered, owner, section);
+        cx.names_actions = true;
+        statements = cx.block(&section.block, StagingEnv::start(owner.names));
+    }
     (!cx.assigns_before_call).then_some(statements)
 }
 
@@ -114,12 +127,14 @@ fn stager<'l>(lowered: &'l LoweredAlgorithm, owner: SectionContext<'l>, section:
         names: owner.names,
         new_names: owner.new_names,
         position,
-        used_names,
-        suffix_counts: HashMap::new(),
+        temporaries: Temporaries::avoiding(used_names),
         use_counts: count_uses(block),
         restored,
         procedure,
-        should_fold: false,
+        folding: Folding::Never,
+        names_actions: false,
+        skipped_marks: 0,
+        join_names: HashSet::new(),
         assigns_before_call: false,
     }
 }
@@ -154,7 +169,7 @@ impl Stager<'_> {
                 }
             }
             let text = self.print(&env, condition);
-            let mut inside = self.block(inside, env.clone());
+            let mut inside = self.scoped(|cx| cx.block(inside, env.clone()));
             fall_through(&mut inside, &SectionExit::Goto(body.into()));
             let mut list = vec![PlusCalStatement::While(text, inside)];
             if !matches!(condition.kind, ExprKind::Bool(true)) {

@@ -58,7 +58,7 @@ impl Stager<'_> {
         let p = self.printer(&old);
         let assignment = |AssignmentPart { variable, path, value, span }: &AssignmentPart<'_>| {
             let name = self.target_name(*variable);
-            Assignment { variable: *variable, name, path: p.path(path), value: p.print(value), origin: Some(*span) }
+            Assignment { variable: *variable, name, path: p.path(path), value: p.text(value), origin: Some(*span) }
         };
         let list = parts.iter().map(assignment).collect();
         parts.iter().for_each(|part| self.mark_assigned(env, part.variable));

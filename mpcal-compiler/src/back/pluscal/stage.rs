@@ -17,11 +17,15 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::expr::{ExprPrinter, ExprText, Spellings};
+use super::expr::{except, update, ExprPrinter, ExprText, Spellings};
+use super::fold::Folding;
 use super::layout::{with, Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit};
 use super::lookahead::{assigned_variables, next_step_overwrites, SectionRemainder};
 use super::lower::{LoweredAlgorithm, LoweredProcedure, TargetLanguage};
-use super::merge::is_name_or_literal;
+use super::marks::Mark;
+use super::merge::{is_name_or_literal, nest};
+use super::pretty::flat;
+use super::temporaries::Temporaries;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Step};
@@ -30,10 +34,6 @@ use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Initial, PathStep, 
 /// The limit on inlining the value of a postponed assignment. If the value's text has this many bytes or more, it is
 /// bound to a name in a `with` instead of being printed where it is used.
 const INLINE_LENGTH_LIMIT: usize = 200;
-
-/// The size up to which a block is never folded, in steps, including nested steps. Folding is the fallback for code
-/// that nests too deeply for `pcal.trans`: it computes the set of all outcomes of the steps, and chooses one.
-const MAX_UNFOLDED_STEPS: usize = 8;
 
 /// The translator of one critical section. It rewrites the section so that each path assigns a variable at most once,
 /// as plain PlusCal requires.
@@ -47,12 +47,8 @@ pub(super) struct Stager<'l> {
     /// The number of this section's action among the action definitions of the generated TLA+ module, counting from 1.
     /// A new bound name must not shadow this action or an earlier one.
     pub(super) position: usize,
-    /// The names that a new `with` binding in this critical section must avoid: those that the section's own
-    /// expressions bind, and those generated so far.
-    pub(super) used_names: HashSet<String>,
-    /// A cache that speeds up the generation of fresh names such as `x1`, `x2` and `x3`. For each base name (`x`), it
-    /// holds the number of suffixes already known to be in use, so that they are not tried again.
-    pub(super) suffix_counts: HashMap<Symbol, usize>,
+    /// The names that a new binding must avoid.
+    pub(super) temporaries: Temporaries,
     /// The number of uses of each bound name in the section.
     pub(super) use_counts: HashMap<BoundId, usize>,
     /// The variables that a `return` or a recursive `call` overwrites: the parameters and local variables of the
@@ -63,9 +59,14 @@ pub(super) struct Stager<'l> {
     pub(super) restored: Vec<VariableId>,
     /// The index of the enclosing procedure, or `None` in a process.
     pub(super) procedure: Option<usize>,
-    /// `true` if the normal translation of this critical section nested too deeply for `pcal.trans`, so the fallback is
-    /// in use. The fallback, called folding, computes the set of all outcomes of a long list of steps, and chooses one.
-    pub(super) should_fold: bool,
+    /// The blocks to fold, because the normal translation of this critical section nests too deeply for `pcal.trans`.
+    pub(super) folding: Folding,
+    /// `true` if macro calls become [named actions](super::actions).
+    pub(super) names_actions: bool,
+    /// The number of marks of the next step that have already been printed.
+    pub(super) skipped_marks: usize,
+    /// The names of the operators that [join points](super::join) define.
+    pub(super) join_names: HashSet<String>,
     /// `true` if the critical section assigns a variable of its own procedure and then calls that procedure
     /// recursively. PlusCal cannot express this, so an error is reported.
     pub(super) assigns_before_call: bool,
@@ -90,6 +91,11 @@ impl StagingEnv {
     /// Returns `true` if an assignment to `variable` has been postponed and is not in the output yet.
     pub(super) fn is_pending(&self, variable: VariableId) -> bool {
         self.pending.contains_key(&variable)
+    }
+
+    /// Returns `true` if the postponed value of a variable other than `variable` is the name `name`.
+    pub(super) fn has_other_pending(&self, variable: VariableId, name: &str) -> bool {
+        self.pending.iter().any(|(other, value)| *other != variable && *value.text == *name)
     }
 }
 
@@ -132,12 +138,9 @@ impl Stager<'_> {
         self.printer(env).print(e)
     }
 
-    /// Returns a name based on `name` that is unused in this section and in the module, and reserves it.
-    pub(super) fn fresh(&mut self, name: &str) -> ExprText {
-        let last = self.suffix_counts.entry(Symbol::from(name)).or_default();
-        let text = self.lowered.numbered_name(name, &self.used_names, self.position, last);
-        self.used_names.insert(text.text.to_string());
-        text
+    /// Returns the comments that stand for `marks`.
+    pub(super) fn comments(marks: &[Mark]) -> impl Iterator<Item = PlusCalStatement> + '_ {
+        marks.iter().map(Mark::lines).filter(|lines| !lines.is_empty()).map(PlusCalStatement::Comment)
     }
 
     /// Chooses an unused name to print for the bound name `bound`, and returns it. The choice is recorded in `env`, so
@@ -190,12 +193,9 @@ impl Stager<'_> {
 
     /// Translates the steps and the terminator of a block.
     pub(super) fn block(&mut self, block: &Block, mut env: StagingEnv) -> Vec<PlusCalStatement> {
-        let mut count = 0;
-        block.steps.iter().for_each(|s| s.each(&mut |_| count += 1));
-        if self.should_fold && count > MAX_UNFOLDED_STEPS {
-            let bindings = self.fold(block, &mut env);
-            let inside = self.end(&block.end, env);
-            return bindings.into_iter().rev().fold(inside, |inside, binding| with(binding, inside));
+        if self.should_fold(block, &env) {
+            let line = self.fold(block, &mut env);
+            return nest(line, self.end(&block.end, env));
         }
         self.list(
             &block.steps,
@@ -213,7 +213,7 @@ impl Stager<'_> {
         let variables: Vec<_> = env.pending.keys().copied().filter(|v| only.is_none_or(|o| o.contains(v))).collect();
         let mut list = Vec::new();
         for v in variables {
-            let value = env.pending[&v].text.to_string();
+            let value = env.pending[&v].clone();
             if !self.lowered.read_temporaries.contains(&v) {
                 list.push(self.assignment(v, String::new(), value, None));
             }
@@ -242,12 +242,13 @@ impl Stager<'_> {
                     _ => {}
                 }
                 let condition = self.print(&env, c);
-                let a = self.block(a, env.clone());
-                let b = self.block(b, env);
-                return vec![PlusCalStatement::If(condition, a, b, c.span)];
+                let [a, b] = [a, b].map(|arm| self.scoped(|cx| cx.block(arm, env.clone())));
+                out.extend(Self::comments(self.lowered.marks.of_condition(c)));
+                out.push(PlusCalStatement::If(condition, a, b, c.span));
             }
             End::Either(arms) => {
-                return vec![PlusCalStatement::Either(arms.iter().map(|a| self.block(a, env.clone())).collect())]
+                let arms = arms.iter().map(|arm| self.scoped(|cx| cx.block(arm, env.clone())));
+                out.push(PlusCalStatement::Either(arms.collect()));
             }
             End::Goto(jump) => {
                 out.extend(self.flush(&mut env, None));
@@ -261,7 +262,7 @@ impl Stager<'_> {
             End::Call(procedure, arguments, to) => {
                 let arguments: Vec<_> = arguments
                     .iter()
-                    .filter_map(|a| if let Argument::Value(e) = a { Some((self.print(&env, e), e.span)) } else { None })
+                    .filter_map(|a| if let Argument::Value(e) = a { Some((self.text(&env, e), e.span)) } else { None })
                     .collect();
                 let callee = &self.lowered.procedures[procedure.index()];
                 let is_self_tail_call = to.is_none() && Some(procedure.index()) == self.procedure;
@@ -303,8 +304,8 @@ impl Stager<'_> {
     fn initialize_locals(&self, procedure: &LoweredProcedure, env: &mut StagingEnv) -> Vec<Assignment> {
         let initial = |v: &VariableId| {
             let (value, origin) = match &self.lowered.model.variable(*v).initial {
-                Initial::Value(e) => (self.print(env, e), Some(e.span)),
-                Initial::None | Initial::Element(_) => ("defaultInitValue".to_owned(), None),
+                Initial::Value(e) => (self.text(env, e), Some(e.span)),
+                Initial::None | Initial::Element(_) => (ExprText::atom("defaultInitValue"), None),
             };
             self.mark_assigned(env, *v);
             self.assignment(*v, String::new(), value, origin)
@@ -329,7 +330,20 @@ impl Stager<'_> {
             if n < done {
                 continue;
             }
+            let skipped = std::mem::take(&mut self.skipped_marks);
+            let marks = &self.lowered.marks.of_step(step)[skipped..];
+            if let Some(at) = self.find_action(marks, steps.len() - n, rest.end) {
+                out.extend(Self::comments(&marks[..at]));
+                out.extend(self.action(
+                    &marks[at],
+                    skipped + at + 1,
+                    Continuation { steps: &steps[n..], rest, env, after },
+                ));
+                return out;
+            }
+            out.extend(Self::comments(marks));
             if let Some((statement, count)) = self.simultaneous_assignment(&mut env, &steps[n..], &rest) {
+                out.extend(steps[n + 1..n + count].iter().flat_map(|s| Self::comments(self.lowered.marks.of_step(s))));
                 out.push(statement);
                 done = n + count;
                 continue;
@@ -369,7 +383,7 @@ impl Stager<'_> {
                                 true => self.text(&env, value).as_operand(super::expr::ATOM),
                                 false => self.new_value(&env, *variable, path, value),
                             };
-                            if text.len() < INLINE_LENGTH_LIMIT {
+                            if flat(&text).len() < INLINE_LENGTH_LIMIT {
                                 has_inlined = origin.is_none() || !path.is_empty() || !is_name_or_literal(value);
                                 self.set_pending(&mut env, *variable, ExprText::atom(text));
                                 continue;
@@ -409,7 +423,7 @@ impl Stager<'_> {
                     let condition = self.print(&env, c);
                     let a = self.branch(a, &[a, b], &rest_of, &env);
                     let b = self.branch(b, &[&steps[n..=n]], &rest_of, &env);
-                    if !(a.is_empty() && b.is_empty()) {
+                    if !(PlusCalStatement::is_blank(&a) && PlusCalStatement::is_blank(&b)) {
                         out.push(PlusCalStatement::If(condition, a, b, c.span));
                     }
                     self.mark_all_assigned(&mut env, &[&steps[n..=n]]);
@@ -444,7 +458,7 @@ impl Stager<'_> {
         if path.is_empty() {
             return p.print(value);
         }
-        format!("[{} EXCEPT !{} = {}]", p.variable_name(variable), p.path(path), p.print(value))
+        except(&p.variable_name(variable), [update(&p.path(path), &p.print(value))])
     }
 
     /// Emits an assignment to `variable` that no later step on the same path overwrites. An earlier assignment to the
@@ -469,17 +483,17 @@ impl Stager<'_> {
                 }
             }
         }
-        let (path, value) = if env.pending.contains_key(&variable) {
-            (String::new(), self.new_value(env, variable, path, value))
+        let (path, value) = if env.pending.contains_key(&variable) && !path.is_empty() {
+            (String::new(), ExprText::atom(self.new_value(env, variable, path, value)))
         } else {
             let p = self.printer(env);
-            (p.path(path), p.print(value))
+            (p.path(path), p.text(value))
         };
         self.mark_assigned(env, variable);
         PlusCalStatement::Assign(vec![self.assignment(variable, path, value, origin)])
     }
 
-    fn assignment(&self, variable: VariableId, path: String, value: String, origin: Option<Span>) -> Assignment {
+    fn assignment(&self, variable: VariableId, path: String, value: ExprText, origin: Option<Span>) -> Assignment {
         Assignment { variable, name: self.target_name(variable), path, value, origin }
     }
 
@@ -526,12 +540,13 @@ impl Stager<'_> {
     ) -> Vec<PlusCalStatement> {
         let all = assigned_variables(siblings);
         let inner = SectionRemainder { steps: &[], end: None, outer: Some(rest) };
-        self.list(steps, inner, env.clone(), &mut |cx, mut env| {
+        let after: &mut EmitEnd<'_> = &mut |cx, mut env| {
             // If unmerged branches assign a variable that `return` restores, every path returns, so the value is
             // dropped.
             all.iter().filter(|v| cx.restored.contains(v)).for_each(|v| cx.mark_assigned(&mut env, *v));
             cx.flush(&mut env, Some(&all)).into_iter().collect()
-        })
+        };
+        self.scoped(|cx| cx.list(steps, inner, env.clone(), after))
     }
 
     /// Records in `env` that the output has assigned every variable that the statements in `lists` assign. Later reads

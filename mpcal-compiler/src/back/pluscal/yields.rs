@@ -3,6 +3,7 @@
 
 use super::layout::{with, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lower::TargetLanguage;
+use super::pretty::{self, conditional};
 use super::stage::{Continuation, Stager, StagingEnv};
 use crate::base::source::Span;
 use crate::ir::normal::Step;
@@ -29,10 +30,8 @@ impl Stager<'_> {
                 Some((
                     variable,
                     match (a, b) {
-                        (YieldExpr::Value(a), YieldExpr::Value(b)) => {
-                            YieldExpr::Value(format!("IF {c} THEN {a} ELSE {b}"))
-                        }
-                        (a, b) => YieldExpr::Set(format!("IF {c} THEN {} ELSE {}", a.into_set(), b.into_set())),
+                        (YieldExpr::Value(a), YieldExpr::Value(b)) => YieldExpr::Value(conditional(&[(c, a)], &b)),
+                        (a, b) => YieldExpr::Set(conditional(&[(c, a.into_set())], &b.into_set())),
                     },
                 ))
             }
@@ -49,7 +48,7 @@ impl Stager<'_> {
                     return None;
                 }
                 let set = match values {
-                    Some(values) => format!("{{{}}}", values.join(", ")),
+                    Some(values) => format!("{{{}}}", pretty::list(values)),
                     None => {
                         arms.into_iter().map(|(_, y)| format!("({})", y.into_set())).collect::<Vec<_>>().join(" \\cup ")
                     }

@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use crate::back::pluscal::layout::{wrap_from, BREAK};
+use crate::back::pluscal::pretty::{self, comment_lines, flat};
 use crate::base::source::{MappedText, Mapping, Span};
 
 /// A TLA+ formula, such as an action or one of its conjuncts.
@@ -21,8 +21,20 @@ pub(super) enum TlaFormula {
     Scoped(MappedText, Box<TlaFormula>),
     /// A local action definition, `LET head == action IN body`.
     Let(String, Box<TlaFormula>, Box<TlaFormula>),
+    /// A conjunction under the definitions of the local actions that it calls.
+    Definitions(Vec<LocalAction>, Vec<TlaFormula>),
+    /// A formula with the lines of a comment above it.
+    Commented(Vec<String>, Box<TlaFormula>),
     /// A conditional, `IF c THEN … ELSE …`.
     If(MappedText, Box<TlaFormula>, Box<TlaFormula>),
+}
+
+/// The definition `head == body` of an action for one macro call, with the lines of its comment.
+#[derive(Clone, Debug)]
+pub(super) struct LocalAction {
+    pub(super) comment: Vec<String>,
+    pub(super) head: String,
+    pub(super) body: TlaFormula,
 }
 
 /// The length in bytes up to which a formula may share a line with the text before it: half the line width.
@@ -72,9 +84,10 @@ impl TlaFormula {
     /// Returns `true` if the formula is short enough to be printed on the same line as the `Name ==` that defines it.
     pub(super) fn is_short(&self) -> bool {
         match self {
-            TlaFormula::Plain(MappedText { text, .. }) => text.len() <= SHORT_LENGTH && !text.contains(['\n', BREAK]),
+            TlaFormula::Plain(MappedText { text, .. }) => flat(text).len() <= SHORT_LENGTH && !text.contains('\n'),
             TlaFormula::And(items) | TlaFormula::Or(items) => items.len() < 2 && items.iter().all(TlaFormula::is_short),
             TlaFormula::Scoped(..) | TlaFormula::Let(..) | TlaFormula::If(..) => false,
+            TlaFormula::Definitions(..) | TlaFormula::Commented(..) => false,
         }
     }
 
@@ -83,35 +96,50 @@ impl TlaFormula {
         let column = out.text.chars().rev().take_while(|c| *c != '\n').count();
         let pad = format!("\n{}", " ".repeat(column));
         match self {
-            TlaFormula::Plain(text) => wrap(column, text, out),
+            TlaFormula::Plain(text) => wrap(text, out),
             TlaFormula::And(items) => list("/\\ ", items, &pad, out),
             TlaFormula::Or(items) => list("\\/ ", items, &pad, out),
-            TlaFormula::Scoped(first, inside) if column + first.text.len() < SHORT_LENGTH && inside.is_short() => {
-                out.append(first.clone());
+            TlaFormula::Scoped(first, inside)
+                if column + flat(&first.text).len() < SHORT_LENGTH && inside.is_short() =>
+            {
+                wrap(first, out);
                 out.push_str(" ");
                 inside.write(out);
             }
             TlaFormula::Scoped(first, inside) => {
-                wrap(column, first, out);
+                wrap(first, out);
                 let _ = write!(out.text, "{pad}  ");
                 inside.write(out);
             }
             TlaFormula::Let(head, action, inside) => {
-                wrap_from(column, &format!("LET {head} =="), &mut out.text);
+                pretty::write(&format!("LET {head} =="), &mut out.text);
                 let _ = write!(out.text, "{pad}    ");
                 action.write(out);
                 let _ = write!(out.text, "{pad}IN ");
                 inside.write(out);
             }
+            TlaFormula::Definitions(actions, conjuncts) => {
+                for (n, LocalAction { comment, head, body }) in actions.iter().enumerate() {
+                    let _ = if n == 0 { write!(out.text, "LET ") } else { write!(out.text, "\n{pad}    ") };
+                    comment_lines(comment, column + 4).iter().for_each(|line| out.text.extend([line, &pad, "    "]));
+                    pretty::write(&format!("{head} =="), &mut out.text);
+                    let _ = write!(out.text, "{pad}      ");
+                    body.write(out);
+                }
+                // A single conjunct gets a bullet too. Otherwise TLC would name a step after a local action.
+                let _ = write!(out.text, "\n{pad}IN {}", if conjuncts.len() == 1 { "/\\ " } else { "" });
+                list("/\\ ", conjuncts, &format!("{pad}   "), out);
+            }
+            TlaFormula::Commented(..) => self.write_comments(&pad, out).write(out),
             TlaFormula::If(condition, yes, no) => {
                 out.push_str("IF ");
-                wrap(column + 3, condition, out);
+                wrap(condition, out);
                 let _ = write!(out.text, "{pad}  THEN ");
                 yes.write(out);
                 let mut no = &**no;
                 while let TlaFormula::If(condition, yes, next) = no {
                     let _ = write!(out.text, "{pad}ELSE IF ");
-                    wrap(column + 8, condition, out);
+                    wrap(condition, out);
                     let _ = write!(out.text, "{pad}  THEN ");
                     yes.write(out);
                     no = next;
@@ -121,18 +149,19 @@ impl TlaFormula {
             }
         }
     }
+
+    /// Appends the comments above the formula to `out`, and returns the formula itself. `pad` ends each line.
+    fn write_comments(&self, pad: &str, out: &mut MappedText) -> &Self {
+        let TlaFormula::Commented(lines, formula) = self else { return self };
+        comment_lines(lines, pad.len() - 1).iter().for_each(|line| out.text.extend([line, pad]));
+        formula.write_comments(pad, out)
+    }
 }
 
-/// Appends `text` to `out` like [`wrap_from`], and keeps its source map.
-fn wrap(column: usize, text: &MappedText, out: &mut MappedText) {
-    let start = out.text.len();
-    wrap_from(column, &text.text, &mut out.text);
-    // Wrapping changes only white space, so the other characters of both texts correspond one to one.
-    let visible = |text: &str| -> Vec<usize> {
-        text.char_indices().filter(|(_, c)| !c.is_whitespace() && *c != BREAK).map(|(at, _)| at).collect()
-    };
-    let (old, new, end) = (visible(&text.text), visible(&out.text[start..]), out.text.len());
-    let moved = |at: usize| new.get(old.partition_point(|known| *known < at)).map_or(end, |at| start + at);
+/// Appends `text` to `out` like [`pretty::write`], and keeps its source map.
+fn wrap(text: &MappedText, out: &mut MappedText) {
+    let (offsets, end) = (pretty::write(&text.text, &mut out.text), out.text.len());
+    let moved = |at: usize| offsets.get(offsets.partition_point(|(old, _)| *old < at)).map_or(end, |(_, new)| *new);
     out.mappings
         .extend(text.mappings.iter().map(|m| Mapping { bytes: moved(m.bytes.start)..moved(m.bytes.end), ..*m }));
 }
@@ -159,6 +188,7 @@ fn list(bullet: &str, items: &[TlaFormula], pad: &str, out: &mut MappedText) {
         _ => {
             for (n, item) in items.iter().enumerate() {
                 out.push_str(if n == 0 { "" } else { pad });
+                let item = item.write_comments(pad, out);
                 out.push_str(bullet);
                 item.write(out);
             }

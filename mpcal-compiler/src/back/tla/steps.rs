@@ -5,8 +5,10 @@
 
 use std::collections::HashSet;
 
+use super::super::pluscal::expr::{update, ExprText};
 use super::super::pluscal::layout::{Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit};
-use super::super::tla::formula::TlaFormula;
+use super::super::pluscal::pretty::{group, hang, FILL, HANG, INDENT};
+use super::super::tla::formula::{LocalAction, TlaFormula};
 use super::{tuple, ActionContext, Translator};
 use crate::base::source::{MappedText, Span};
 use crate::base::symbol::Symbol;
@@ -21,7 +23,7 @@ pub(super) struct Conjunction {
 }
 
 /// A change to a variable: a path such as `[i].f`, the new value at that path, and the location in the model.
-type Update<'u> = (String, &'u str, Option<Span>);
+type Update = (String, ExprText, Option<Span>);
 
 impl Translator<'_> {
     /// Translates a critical section to the conjuncts of a TLA+ action. `at` is the section's label, and `list` its
@@ -31,8 +33,9 @@ impl Translator<'_> {
     /// fairness, TLC tests every step against the actions of every process. An early `pc'` conjunct rules out most of
     /// those actions before anything else is computed.
     pub(super) fn action(&self, actor: &ActionContext, at: &Symbol, list: &[PlusCalStatement]) -> Conjunction {
-        let guard_count =
-            list.iter().take_while(|s| matches!(s, PlusCalStatement::Await(..) | PlusCalStatement::Assert(..))).count();
+        let is_guard = |s: &PlusCalStatement| matches!(s, PlusCalStatement::Await(..) | PlusCalStatement::Assert(..));
+        let leading = list.iter().take_while(|s| is_guard(s) || matches!(s, PlusCalStatement::Comment(_))).count();
+        let guard_count = list[..leading].iter().rposition(is_guard).map_or(0, |last| last + 1);
         let (guards, [body @ .., jump @ PlusCalStatement::Exit(SectionExit::Goto(_))]) = list.split_at(guard_count)
         else {
             return self.conjunction(actor, at, list);
@@ -51,9 +54,12 @@ impl Translator<'_> {
     /// of the critical section that contains the statements.
     fn conjunction(&self, actor: &ActionContext, at: &Symbol, list: &[PlusCalStatement]) -> Conjunction {
         let mut part = Conjunction::default();
+        let mut comments: Vec<&Vec<String>> = Vec::new();
         for statement in list {
+            let count = part.formulas.len();
             match statement {
-                PlusCalStatement::Await(e, _) if e == "TRUE" => {}
+                PlusCalStatement::Comment(lines) => comments.push(lines),
+                PlusCalStatement::Await(e, _) if e == "TRUE" && comments.is_empty() => {}
                 PlusCalStatement::Await(e, span) => part.formulas.push(TlaFormula::at(e.clone(), *span)),
                 PlusCalStatement::Assert(e, span) => {
                     let file = self.sources.file(*span);
@@ -63,7 +69,8 @@ impl Translator<'_> {
                         true => format!("Failure of assertion at line {line}, column {column}."),
                         false => format!("Failure of assertion in {}, line {line}.", file.file_name()),
                     };
-                    part.formulas.push(TlaFormula::at(format!("Assert({e}, \"{message}\")"), *span));
+                    part.formulas
+                        .push(TlaFormula::at(format!("Assert({})", group(format!("{e},{FILL}\"{message}\""))), *span));
                 }
                 PlusCalStatement::Print(e, span) => part.formulas.push(TlaFormula::at(format!("PrintT({e})"), *span)),
                 PlusCalStatement::Assign(all) => self.assign(actor, all, &mut part),
@@ -76,8 +83,10 @@ impl Translator<'_> {
                 PlusCalStatement::With(PrintedBinding { name, kind, value, origin }, list) => {
                     let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
                     let head = match kind {
-                        BindingKind::Lazy => format!("LET {name} == {value} IN"),
-                        BindingKind::Strict | BindingKind::Choice => format!("\\E {name} \\in {value} :"),
+                        BindingKind::Lazy => format!("LET {} IN", hang(&format!("{name} =="), value)),
+                        BindingKind::Strict | BindingKind::Choice => {
+                            format!("\\E {} :", hang(&format!("{name} \\in"), value))
+                        }
                     };
                     let head = MappedText::new(head, *origin);
                     part.formulas.push(TlaFormula::Scoped(head, Box::new(TlaFormula::And(formulas))));
@@ -109,8 +118,22 @@ impl Translator<'_> {
                     part.changed.extend(names);
                     part.formulas.push(TlaFormula::plain(call.clone()));
                 }
+                PlusCalStatement::Action { comment, head, body } => {
+                    let Conjunction { formulas, changed } = self.conjunction(actor, at, body);
+                    let action =
+                        LocalAction { comment: comment.clone(), head: head.clone(), body: TlaFormula::all(formulas) };
+                    self.local_actions.borrow_mut().push(action);
+                    part.changed.extend(changed);
+                    part.formulas.push(TlaFormula::plain(head.clone()));
+                }
                 // TLA+ output has no nested loops or labels, because each critical section is a separate action.
                 PlusCalStatement::Skip | PlusCalStatement::While(..) | PlusCalStatement::Labelled(..) => {}
+            }
+            if let Some(first) = part.formulas.get_mut(count) {
+                while let Some(lines) = comments.pop() {
+                    let formula = std::mem::replace(first, TlaFormula::And(Vec::new()));
+                    *first = TlaFormula::Commented(lines.clone(), Box::new(formula));
+                }
             }
         }
         part
@@ -138,10 +161,10 @@ impl Translator<'_> {
     /// Adds the conjuncts for simultaneous assignments. Updates to parts of the same variable are combined into one
     /// `EXCEPT`.
     fn assign(&self, actor: &ActionContext, all: &[Assignment], part: &mut Conjunction) {
-        let mut by_name: Vec<(Symbol, Vec<Update<'_>>)> = Vec::new();
+        let mut by_name: Vec<(Symbol, Vec<Update>)> = Vec::new();
         for Assignment { variable, path, value, origin, .. } in all {
             let name = self.variables[variable].0;
-            let update = (format!("{}{path}", self.index(actor, *variable)), &value[..], *origin);
+            let update = (format!("{}{path}", self.index(actor, *variable)), value.clone(), *origin);
             match by_name.iter_mut().find(|(other, _)| *other == name) {
                 Some((_, updates)) => updates.push(update),
                 None => by_name.push((name, vec![update])),
@@ -173,7 +196,7 @@ impl Translator<'_> {
             }
         }
         for (v, (value, span)) in callee.parameters.iter().zip(&call.arguments) {
-            part.set(self.variables[v].0, &[(self.index(actor, *v).to_owned(), value, Some(*span))]);
+            part.set(self.variables[v].0, &[(self.index(actor, *v).to_owned(), value.clone(), Some(*span))]);
         }
         self.assign(actor, &call.initials, part);
         let first = callee.sections.first().map(|s| s.label).unwrap_or_default();
@@ -194,7 +217,8 @@ impl Translator<'_> {
     fn restore(&self, actor: &ActionContext, variables: &[VariableId], part: &mut Conjunction) {
         for v in variables {
             let name = self.variables[v].0;
-            part.set(name, &[(self.index(actor, *v).to_owned(), &format!("Head(stack{}).{name}", actor.index), None)]);
+            let saved = ExprText::atom(format!("Head(stack{}).{name}", actor.index));
+            part.set(name, &[(self.index(actor, *v).to_owned(), saved, None)]);
         }
     }
 }
@@ -202,15 +226,15 @@ impl Translator<'_> {
 impl Conjunction {
     /// Adds the conjunct that assigns to the variable `name`. A single update with an empty path gives `name' = value`.
     /// Anything else gives `name' = [name EXCEPT …]`.
-    fn set(&mut self, name: Symbol, updates: &[Update<'_>]) {
-        let mut text = MappedText::from(format!("{name}' = "));
+    fn set(&mut self, name: Symbol, updates: &[Update]) {
+        let mut text = MappedText::from(format!("{name}' ={HANG}"));
         match updates {
-            [(path, value, _)] if path.is_empty() => text.push_str(value),
+            [(path, value, _)] if path.is_empty() => text.push_str(&value.as_right_side()),
             _ => {
                 text.push_str(&format!("[{name} EXCEPT "));
                 for (n, (path, value, origin)) in updates.iter().enumerate() {
-                    text.push_str(if n == 0 { "" } else { ", " });
-                    text.append(MappedText::new(format!("!{path} = {value}"), *origin));
+                    text.push_str(&if n == 0 { String::new() } else { format!(",{}", INDENT) });
+                    text.append(MappedText::new(update(path, &value.text), *origin));
                 }
                 text.push_str("]");
             }
@@ -221,7 +245,7 @@ impl Conjunction {
 
     /// Adds the conjunct that sets the current process's entry of `pc` or `stack`.
     fn set_for_process(&mut self, name: &str, actor: &ActionContext, value: &str) {
-        self.set(name.into(), &[(actor.index.clone(), value, None)]);
+        self.set(name.into(), &[(actor.index.clone(), ExprText::atom(value), None)]);
     }
 
     /// Adds an `UNCHANGED` conjunct for `variables`, unless there are none.

@@ -1,0 +1,220 @@
+//! Translation of the steps of a folded block to [items](Item).
+//!
+//! Consecutive assignments become one `EXCEPT`, up to the first that reads what an earlier one assigns.
+
+use std::collections::HashSet;
+
+use super::super::expr::{except, update, ExprText};
+use super::super::lookahead::assigned_variables;
+use super::super::marks::Mark;
+use super::super::merge::is_name_or_literal;
+use super::super::pretty::{self, group, INDENT};
+use super::super::stage::StagingEnv;
+use super::sequence::{chain, compose, Item};
+use super::term::{Name, Term};
+use super::{Encoding, Folder};
+use crate::ir::alpha_rename::free::FreeName;
+use crate::ir::normal::Step;
+use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep};
+
+/// The translation of a list of steps, up to some point.
+struct Sequence {
+    items: Vec<Item>,
+    /// The text for each name. A variable that the list has not assigned is read as it was before the list, so that
+    /// later states are evaluated less often.
+    env: StagingEnv,
+    /// The latest state in `items`.
+    state: Name,
+    /// The fields that the list has assigned, including those in `pending`.
+    assigned: HashSet<FreeName>,
+    /// The `EXCEPT` clauses that make the next state, each with its field.
+    pending: Vec<(FreeName, String)>,
+    /// The comments on the next item or clause.
+    comments: Vec<Vec<String>>,
+}
+
+impl Sequence {
+    fn push(&mut self, item: Item) {
+        self.items.extend(self.comments.drain(..).map(Item::Comment));
+        self.items.push(item);
+    }
+
+    fn is_pending(&self, name: FreeName) -> bool {
+        self.pending.iter().any(|(field, _)| *field == name)
+    }
+
+    /// Adds the clause `!path = value`, which assigns the field `of`.
+    fn update(&mut self, of: FreeName, path: &str, value: &str) {
+        if self.pending.is_empty() {
+            self.items.extend(self.comments.drain(..).map(Item::Comment));
+        }
+        let comments: String = self.comments.drain(..).map(|lines| pretty::comment(&lines)).collect();
+        self.pending.push((of, group(comments + &update(path, value))));
+        self.assigned.insert(of);
+    }
+}
+
+/// The number of clauses after which an `EXCEPT` ends.
+const MAX_CLAUSES: usize = 40;
+
+impl Folder<'_, '_> {
+    /// Translates `steps`, which start in `state`. Returns the items and the state after them.
+    ///
+    /// The caller has already dealt with the first `skipped` marks of the first step.
+    pub(super) fn items(
+        &mut self,
+        steps: &[Step],
+        mut skipped: usize,
+        env: StagingEnv,
+        state: Name,
+    ) -> (Vec<Item>, Name) {
+        let (items, assigned, pending, comments) = Default::default();
+        let mut list = Sequence { items, env, state, assigned, pending, comments };
+        let (marks, mut rest) = (&self.stager.lowered.marks, steps);
+        'steps: while let Some(step) = rest.first() {
+            for (n, mark) in marks.of_step(step).iter().enumerate().skip(std::mem::take(&mut skipped)) {
+                if let Mark::Expansion(expansion) = mark {
+                    let (own, after) = rest.split_at(expansion.step_count.clamp(1, rest.len()));
+                    if self.is_operator(expansion, own) {
+                        self.flush(&mut list);
+                        let call = self.call(expansion, own, n + 1, &list.env, list.state);
+                        self.push_state(&mut list, call, own);
+                        rest = after;
+                        continue 'steps;
+                    }
+                }
+                list.comments.extend(Some(mark.lines()).filter(|lines| !lines.is_empty()));
+            }
+            self.step(step, &mut list);
+            rest = &rest[1..];
+        }
+        self.flush(&mut list);
+        (list.items, list.state)
+    }
+
+    /// Returns the outcome of `steps`, with the arguments of [`items`](Self::items).
+    pub(super) fn term(&mut self, steps: &[Step], skipped: usize, env: StagingEnv, state: Name) -> Term {
+        let (items, last) = self.items(steps, skipped, env, state);
+        let (first, stages) = compose(items, last, &mut self.names);
+        chain(first, stages.into_iter(), &mut self.names)
+    }
+
+    fn step(&mut self, step: &Step, list: &mut Sequence) {
+        let mut is_blocked = list.pending.len() >= MAX_CLAUSES;
+        step.each_expr(&mut |e| {
+            is_blocked |= e.any(&mut |e| FreeName::of(e).is_some_and(|name| list.is_pending(name)))
+        });
+        let is_inlined = matches!(step, Step::Let { bound, value, author: false } if self.may_inline(*bound, value));
+        if is_blocked || !(is_inlined || matches!(step, Step::Assign { .. })) {
+            self.flush(list);
+        }
+        match step {
+            Step::Assign { variable, path, value, .. } => self.assign(FreeName::Variable(*variable), path, value, list),
+            Step::Let { bound, value, .. } if self.has_field(*bound) => {
+                self.assign(FreeName::Bound(*bound), &[], value, list);
+            }
+            // A state never changes, so the text keeps its meaning after later assignments.
+            Step::Let { bound, value, .. } if is_inlined => {
+                let text = self.stager.text(&list.env, value);
+                list.env.names.bounds.insert(*bound, text);
+            }
+            Step::Let { bound, value, .. } => {
+                let value = self.stager.print(&list.env, value);
+                let name = self.bind(*bound, list);
+                list.push(Item::Let(name, value));
+            }
+            Step::Pick { bound, set } => {
+                let set = self.stager.text(&list.env, set).as_operand(6);
+                let name = self.bind(*bound, list);
+                list.push(Item::Pick(name, set));
+                if let Some(field) = self.fields.iter().find(|field| field.of == FreeName::Bound(*bound)) {
+                    list.update(field.of, &format!(".{}", field.name), &format!("<<{name}>>"));
+                }
+            }
+            Step::Await(Expr { kind: ExprKind::Bool(true), .. }) => list.comments.clear(),
+            Step::Await(e) => list.push(Item::Guard(self.stager.print(&list.env, e))),
+            Step::Assert(e) => {
+                let arguments = [self.stager.print(&list.env, e), "\"an assertion of the model fails\"".to_owned()];
+                list.push(Item::Guard(format!("Assert({})", pretty::list(arguments))));
+            }
+            Step::Print(e) => list.push(Item::Guard(format!("PrintT({})", self.stager.print(&list.env, e)))),
+            Step::If(condition, yes, no) => {
+                let [yes, no] = [yes, no].map(|arm| self.term(arm, 0, list.env.clone(), list.state));
+                if yes.is(list.state) && no.is(list.state) {
+                    return list.comments.clear();
+                }
+                let term = Term::branch(self.stager.print(&list.env, condition), yes, no);
+                self.push_state(list, term, std::slice::from_ref(step));
+            }
+            Step::Either(arms) => {
+                let arms = arms.iter().map(|arm| self.term(arm, 0, list.env.clone(), list.state)).collect();
+                self.push_state(list, Term::union(arms), std::slice::from_ref(step));
+            }
+            // Lowering has eliminated these steps.
+            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {}
+        }
+    }
+
+    pub(super) fn has_field(&self, bound: BoundId) -> bool {
+        self.fields.iter().any(|field| field.of == FreeName::Bound(bound))
+    }
+
+    fn may_inline(&self, bound: BoundId, value: &Expr) -> bool {
+        is_name_or_literal(value) || self.stager.use_counts.get(&bound).is_none_or(|count| *count <= 1)
+    }
+
+    fn bind(&mut self, bound: BoundId, list: &mut Sequence) -> Name {
+        let name = self.names.add(&self.stager.lowered.model.bound(bound).name);
+        list.env.names.bounds.insert(bound, ExprText::atom(name.to_string()));
+        name
+    }
+
+    /// Adds the clause that assigns `value` to the part at `path` of the field `of`.
+    fn assign(&mut self, of: FreeName, path: &[PathStep], value: &Expr, list: &mut Sequence) {
+        let Some(at) = self.fields.iter().position(|field| field.of == of) else { return };
+        // A part of a tagged value is assigned by rebuilding the value, which reads it.
+        if self.fields[at].encoding == Encoding::Tagged && !path.is_empty() && list.is_pending(of) {
+            self.flush(list);
+        }
+        let (field, printer) = (&self.fields[at], self.stager.printer(&list.env));
+        let (path, value) = (printer.path(path), printer.print(value));
+        let whole = format!(".{}", field.name);
+        match field.encoding {
+            Encoding::Plain | Encoding::Flag => list.update(of, &(whole + &path), &value),
+            Encoding::Optional => list.update(of, &whole, &format!("<<{value}>>")),
+            Encoding::Tagged => {
+                let old = format!("{}{}", list.state, field.path());
+                let value = if path.is_empty() { value } else { except(&old, [update(&path, &value)]) };
+                self.tag_count += 1;
+                list.update(of, &whole, &format!("<<{}, {value}>>", self.tag_count));
+            }
+        }
+    }
+
+    /// Turns the pending clauses into a state. The comments that follow them stay pending.
+    fn flush(&mut self, list: &mut Sequence) {
+        if list.pending.is_empty() {
+            return;
+        }
+        let clauses: Vec<_> = list.pending.drain(..).map(|(_, clause)| clause).collect();
+        let text = group(format!("[{} EXCEPT{INDENT}{}]", list.state, clauses.join(&format!(",{INDENT}"))));
+        let comments = std::mem::take(&mut list.comments);
+        self.push_state(list, Term::text(text, false), &[]);
+        list.comments = comments;
+    }
+
+    /// Adds the outcome of `steps` as the next state.
+    fn push_state(&mut self, list: &mut Sequence, term: Term, steps: &[Step]) {
+        list.assigned.extend(assigned_variables(&[steps]).into_iter().map(FreeName::Variable));
+        for step in steps {
+            if let Step::Let { bound, .. } | Step::Pick { bound, .. } = step {
+                list.assigned.insert(FreeName::Bound(*bound));
+            }
+        }
+        list.state = self.names.add_state();
+        list.push(Item::State(list.state, term));
+        for field in self.fields.iter().filter(|field| list.assigned.contains(&field.of)) {
+            field.read_from(&list.state.to_string(), &mut list.env);
+        }
+    }
+}
