@@ -1134,7 +1134,7 @@ ReadFor(machine, index, request) ==
             term := term + 1;
             ballot := term;
             vote := self;
-            \* Macro AskForVotes(wanted)
+            \* Macro AskForVotes(FALSE)
             votes := {self};
             \* Write send via Post
             with (value = [s \in Servers \ {self} |->

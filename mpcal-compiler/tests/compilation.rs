@@ -411,6 +411,21 @@ fn macros_of_a_deep_section_become_operators() {
 }
 
 #[test]
+fn a_folded_section_grows_linearly() {
+    for statements in [
+        "x := x + 1; y := y * x; await x < 9;",
+        "with (z = x) { either { x := z; } or { skip; }; y := z + y; };",
+        "with (z \\in {1, 2}) { x := x + z; await y < 7; y := y + z; };",
+    ] {
+        let size = |count: usize| {
+            let model = compilation(&format!("variables x = 0, y = 1; {{ l: {} }}", statements.repeat(count)));
+            model.pluscal().map(str::len).expect("the model is valid")
+        };
+        assert!(size(80) * 10 <= size(40) * 22, "{statements}");
+    }
+}
+
+#[test]
 fn a_macro_that_ends_a_deep_branch_becomes_an_action() {
     expect![[r#"
           LET \* Macro Add: Adds to both.

@@ -96,14 +96,15 @@ fn long_labels_stay_linear(tools: Option<&Tools>) {
         let path = directory.path().join(format!("{name}.tla"));
         fs::write(&path, long_label(name, statement, count)).expect("a file can be written");
         translate(directory.path(), &format!("{name}.tla"));
-        sizes(&path).1
+        // Bytes, because lines would hide a growing indentation.
+        fs::read(&path).expect("the model can be read").len()
     };
     fs::write(directory.path().join("all.cfg"), "SPECIFICATION Spec\n").expect("a file can be written");
     for (name, statement) in statements {
         let mut times = Vec::new();
-        let mut lines = Vec::new();
+        let mut bytes = Vec::new();
         for count in [100, 200] {
-            lines.push(translated(name, statement, count));
+            bytes.push(translated(name, statement, count));
             let Some(tools) = tools.filter(|_| is_nightly() || (*name, count) == ("kinds", 100)) else { continue };
             let start = Instant::now();
             tools.translate(directory.path(), &format!("{name}.tla"));
@@ -111,8 +112,8 @@ fn long_labels_stay_linear(tools: Option<&Tools>) {
             times.push(start.elapsed().as_secs_f32());
             assert!(output.contains("No error has been found"), "{name} of {count}: {output}");
         }
-        println!("{name}: {lines:?} lines, {times:.1?} seconds for pcal.trans and TLC");
-        assert!(lines[1] * 10 <= lines[0] * 22, "{name}: {lines:?}");
+        println!("{name}: {bytes:?} bytes, {times:.1?} seconds for pcal.trans and TLC");
+        assert!(bytes[1] * 10 <= bytes[0] * 22, "{name}: {bytes:?}");
     }
 }
 mpcal_tests::test_with_tlc!(long_labels_stay_linear);

@@ -11,8 +11,11 @@ use super::term::{Name, Names, Term};
 /// The greatest estimated number of evaluations of a state that is defined by `LET`.
 const MAX_EVALUATIONS: usize = 30;
 
-/// The number of items after which a new stage starts, which limits the nesting of a long list.
+/// The length at which a stage ends, which limits the nesting of a long list. An item has the length 1.
 const MAX_STAGE_LENGTH: usize = 12;
+
+/// The length of a set comprehension, whose body is indented further than that of other items.
+const COMPREHENSION_LENGTH: usize = 5;
 
 /// The longest set of states, and the longest stage, that share a line instead of the set getting a name.
 const SHORT_WIDTH: usize = 48;
@@ -40,14 +43,20 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
     let (mut term, mut stages) = (Term::text(last.to_string(), false), Vec::<Stage>::new());
     // For each name, the position in `stages` of the last stage that uses it.
     let mut last_uses: HashMap<Name, usize> = HashMap::new();
-    let mut length = 0;
+    // The lengths of `term` and of each stage.
+    let (mut length, mut lengths) = (0, Vec::new());
     for item in items.into_iter().rev() {
         if let Item::Let(name, _) | Item::Pick(name, _) | Item::State(name, _) = &item {
             if let Some(at) = last_uses.remove(name).filter(|at| *at < stages.len()) {
                 term = chain(term, stages.drain(at..).rev(), names);
+                length = lengths.drain(at..).map(|stage| stage + COMPREHENSION_LENGTH).fold(length, usize::max);
             }
         }
-        length += 1;
+        length += match item {
+            Item::Comment(_) => 0,
+            Item::Pick(..) => COMPREHENSION_LENGTH,
+            Item::Let(..) | Item::Guard(_) | Item::State(..) => 1,
+        };
         term = match item {
             Item::Comment(_) if term.is(last) => term,
             Item::Comment(lines) => term.commented(lines),
@@ -63,7 +72,7 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
                     last_uses.entry(*used).and_modify(|at| *at = stages.len().min(*at)).or_insert(stages.len());
                 }
                 stages.push((name, term));
-                length = 0;
+                lengths.push(std::mem::take(&mut length));
                 states
             }
         };

@@ -29,13 +29,22 @@ struct Sequence {
     assigned: HashSet<FreeName>,
     /// The `EXCEPT` clauses that make the next state, each with its field.
     pending: Vec<(FreeName, String)>,
+    /// The inlined bindings since the last other step. None of them reads a field in `pending`.
+    inlined: Vec<(BoundId, Expr)>,
     /// The comments on the next item or clause.
     comments: Vec<Vec<String>>,
+    /// The number of guards and choices since the latest state.
+    nesting: usize,
 }
 
 impl Sequence {
     fn push(&mut self, item: Item) {
         self.items.extend(self.comments.drain(..).map(Item::Comment));
+        self.nesting = match item {
+            Item::State(..) => 0,
+            Item::Pick(..) | Item::Guard(_) => self.nesting + 1,
+            Item::Comment(_) | Item::Let(..) => self.nesting,
+        };
         self.items.push(item);
     }
 
@@ -57,6 +66,9 @@ impl Sequence {
 /// The number of clauses after which an `EXCEPT` ends.
 const MAX_CLAUSES: usize = 40;
 
+/// The greatest number of guards and choices without a state in between.
+const MAX_NESTING: usize = 6;
+
 impl Folder<'_, '_> {
     /// Translates `steps`, which start in `state`. Returns the items and the state after them.
     ///
@@ -68,8 +80,8 @@ impl Folder<'_, '_> {
         env: StagingEnv,
         state: Name,
     ) -> (Vec<Item>, Name) {
-        let (items, assigned, pending, comments) = Default::default();
-        let mut list = Sequence { items, env, state, assigned, pending, comments };
+        let (items, assigned, pending, inlined, comments) = Default::default();
+        let mut list = Sequence { items, env, state, assigned, pending, inlined, comments, nesting: 0 };
         let (marks, mut rest) = (&self.stager.lowered.marks, steps);
         'steps: while let Some(step) = rest.first() {
             for (n, mark) in marks.of_step(step).iter().enumerate().skip(std::mem::take(&mut skipped)) {
@@ -77,6 +89,7 @@ impl Folder<'_, '_> {
                     let (own, after) = rest.split_at(expansion.step_count.clamp(1, rest.len()));
                     if self.is_operator(expansion, own) {
                         self.flush(&mut list);
+                        list.inlined.clear();
                         let call = self.call(expansion, own, n + 1, &list.env, list.state);
                         self.push_state(&mut list, call, own);
                         rest = after;
@@ -87,6 +100,11 @@ impl Folder<'_, '_> {
             }
             self.step(step, &mut list);
             rest = &rest[1..];
+            // A stage can end only at a state, so a long run of guards and choices gets one that changes nothing.
+            if list.nesting >= MAX_NESTING && list.pending.is_empty() {
+                let unchanged = Term::text(list.state.to_string(), false);
+                self.push_state(&mut list, unchanged, &[]);
+            }
         }
         self.flush(&mut list);
         (list.items, list.state)
@@ -108,6 +126,9 @@ impl Folder<'_, '_> {
         if is_blocked || !(is_inlined || matches!(step, Step::Assign { .. })) {
             self.flush(list);
         }
+        if !is_inlined {
+            list.inlined.clear();
+        }
         match step {
             Step::Assign { variable, path, value, .. } => self.assign(FreeName::Variable(*variable), path, value, list),
             Step::Let { bound, value, .. } if self.has_field(*bound) => {
@@ -117,6 +138,7 @@ impl Folder<'_, '_> {
             Step::Let { bound, value, .. } if is_inlined => {
                 let text = self.stager.text(&list.env, value);
                 list.env.names.bounds.insert(*bound, text);
+                list.inlined.push((*bound, value.clone()));
             }
             Step::Let { bound, value, .. } => {
                 let value = self.stager.print(&list.env, value);
@@ -160,7 +182,8 @@ impl Folder<'_, '_> {
     }
 
     fn may_inline(&self, bound: BoundId, value: &Expr) -> bool {
-        is_name_or_literal(value) || self.stager.use_counts.get(&bound).is_none_or(|count| *count <= 1)
+        let is_used_once = self.stager.use_counts.get(&bound).is_none_or(|count| *count <= 1);
+        !self.has_field(bound) && (is_used_once || is_name_or_literal(value))
     }
 
     fn bind(&mut self, bound: BoundId, list: &mut Sequence) -> Name {
@@ -201,6 +224,11 @@ impl Folder<'_, '_> {
         let comments = std::mem::take(&mut list.comments);
         self.push_state(list, Term::text(text, false), &[]);
         list.comments = comments;
+        // If a statement read the previous state, each stage of a long list would nest inside the one before it.
+        for (bound, value) in &list.inlined {
+            let text = self.stager.text(&list.env, value);
+            list.env.names.bounds.insert(*bound, text);
+        }
     }
 
     /// Adds the outcome of `steps` as the next state.
