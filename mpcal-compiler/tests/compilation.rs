@@ -327,12 +327,13 @@ fn an_assigned_formula_keeps_its_parentheses() {
     assert!(model.tla().is_some_and(|tla| tla.contains("x = (TRUE \\/ FALSE)")), "{:?}", model.tla());
 }
 
-/// Returns the part of a translation from the line that contains `from` up to the line that contains `to`.
+/// Returns the lines of a translation from the one that contains `from` up to the one that contains `to`, without the
+/// indentation of the first.
 fn excerpt(translation: Option<&str>, from: &str, to: &str) -> String {
     let lines = translation.expect("the model is valid").lines().skip_while(|line| !line.contains(from));
-    let text: String = lines.take_while(|line| !line.contains(to)).map(|line| format!("{line}\n")).collect();
-    assert!(!text.is_empty(), "no `{from}` in {translation:?}");
-    text
+    let lines: Vec<_> = lines.take_while(|line| !line.contains(to)).collect();
+    let margin = lines[0].len() - lines[0].trim_start().len();
+    lines.iter().map(|line| format!("{}\n", line.get(margin..).unwrap_or_default())).collect()
 }
 
 #[test]
