@@ -1,7 +1,7 @@
 //! Line breaking for generated PlusCal and TLA+, in the style of Oppen's and Wadler's pretty-printers.
 //!
 //! The back ends build expressions as strings. To show where lines may break, those strings contain *layout codes*:
-//! Unicode noncharacters that delimit groups and stand for spaces. [`write`] prints a group on one line if it fits.
+//! Unicode noncharacters that delimit groups and stand for spaces. [`write()`] prints a group on one line if it fits.
 //! Otherwise it breaks the group's lines, and aligns them with the column at which the group starts.
 //!
 //! A conjunction or disjunction that does not fit becomes a bulleted list. TLA+ infers the extent of such a list from
