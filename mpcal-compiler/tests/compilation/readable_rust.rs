@@ -63,7 +63,8 @@ fn a_quotation_has_whole_statements() {
 #[test]
 fn a_read_is_repeated_only_after_a_write_that_can_change_it() {
     let reads = |body: &str| rust_of("", "", body).matches("self.out.read(").count();
-    assert_eq!(reads("a: n := out; other := 1; n := out;"), 1);
+    assert_eq!(reads("a: n := out; q := <<>>; n := out;"), 1);
+    assert_eq!(reads("a: n := out; other := 1; n := out;"), 2, "a program may bind both to one resource");
     assert_eq!(reads("a: n := out; out := 1; n := out;"), 2);
 }
 
@@ -75,4 +76,24 @@ fn idioms_have_direct_translations() {
     let rust = rust_of(definitions, "", "a: await n \\in Ids; out := Max(Ids) + Min(Ids) + Other(Ids);");
     assert_has(&rust, &["(1..=3).contains(&self.state.n)", "self.ids.try_get()?", "rt::choose("]);
     assert_has(&rust, &["max(&self, s: &rt::Set<i64>) -> rt::Eval<i64> { rt::greatest(s) }", "{ rt::least(s) }"]);
+}
+
+#[test]
+fn a_quantifier_does_not_capture_a_renamed_local() {
+    let macros =
+        "macro Inner(c) { with (R = [a |-> 1]) { if (n = 0) { await \\E r \\in {[a |-> 5]} : r.a > R.a + c } } }
+                  macro Outer(r) { Inner(Head(q)); out := r }";
+    assert_has(&rust_of("", macros, "a: Outer(n);"), &["|r_2| Ok(r_2.a > rt::add(r_3.a,"]);
+}
+
+#[test]
+fn an_argument_is_not_read_before_a_choice() {
+    let rust = rust_of("", "macro Offer(v) { either { out := v } or { n := 1 } }", "a: Offer(other);");
+    assert!(rust.find("section.either").unwrap() < rust.find("self.other.read(").unwrap(), "{rust}");
+}
+
+#[test]
+fn ordinary_expressions_keep_their_text_and_type() {
+    let body = "a: with (r = [rt |-> IF ~(n = 0 /\\ q = <<>>) THEN 1 ELSE 2]) { await r.rt \\in 0..4294967295 };";
+    assert_has(&rust_of("", "", body), &["rt: if !(self.state.n == 0", "4294967295i64"]);
 }

@@ -166,7 +166,8 @@ impl Emitter<'_> {
         match &e.kind {
             ExprKind::Bool(b) => Code::owned(rust!(#b), Type::Bool),
             ExprKind::Int(n) => {
-                let n = Literal::i64_unsuffixed(*n);
+                // rustc infers `i32` for a literal whose type nothing else determines.
+                let n = if i32::try_from(*n).is_ok() { Literal::i64_unsuffixed(*n) } else { Literal::i64_suffixed(*n) };
                 Code::owned(rust!(#n), Type::Int)
             }
             ExprKind::Str(text) => self.tag(&Tag::Str(*text), &ty, want),

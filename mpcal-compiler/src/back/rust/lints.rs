@@ -8,8 +8,8 @@ const GROUPS: [(&str, &str); 3] = [
     (
         "the model determines names, signatures and comments",
         "disallowed_names doc_lazy_continuation enum_variant_names large_enum_variant len_without_is_empty \
-         new_ret_no_self only_used_in_recursion self_named_constructors should_implement_trait too_many_arguments \
-         type_complexity upper_case_acronyms wrong_self_convention",
+         module_inception new_ret_no_self only_used_in_recursion self_named_constructors should_implement_trait \
+         too_many_arguments type_complexity upper_case_acronyms wrong_self_convention",
     ),
     (
         "conditions and statements are translated as the model has them",
@@ -21,7 +21,7 @@ const GROUPS: [(&str, &str); 3] = [
     ),
     (
         "the same code is generated for every type",
-        "blocks_in_conditions clone_on_copy needless_borrow needless_question_mark redundant_closure \
+        "blocks_in_conditions clone_on_copy manual_map needless_borrow needless_question_mark redundant_closure \
          unnecessary_to_owned useless_conversion",
     ),
 ];

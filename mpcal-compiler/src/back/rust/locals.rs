@@ -20,7 +20,11 @@ impl Emitter<'_> {
     /// Chooses a name for a new Rust local. The name is `plain`, with a number appended if needed to avoid shadowing a
     /// name in `scope` or a local that the generator itself declares, such as `section`.
     pub(super) fn fresh_name(&self, plain: &Ident, scope: &Scope) -> Ident {
-        fresh(plain, |name| is_free(name, scope))
+        // The rules of TLA+ keep an expression from shadowing `plain`, but not a numbered name.
+        match is_free(plain.to_string().trim_start_matches("r#"), scope) {
+            true => plain.clone(),
+            false => self.fresh_local(plain, scope),
+        }
     }
 
     /// Chooses a name like [`fresh_name`](Self::fresh_name) for a local that the model does not bind under that name.

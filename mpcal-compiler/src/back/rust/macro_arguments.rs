@@ -47,7 +47,7 @@ pub(super) struct PassedArguments {
     pub(super) is_complete: bool,
 }
 
-/// The start of a macro's body, up to the first step that can block. It continues into each branch of an `either`.
+/// The start of a macro's body, up to the first choice or step that can block.
 #[derive(Default)]
 struct Prefix<'b> {
     /// The reads of unmapped variables that no assignment precedes.
@@ -113,7 +113,7 @@ impl Emitter<'_> {
         let occurrences = self.occurrences(&original, span);
         let first = occurrences.first()?.expr;
         let mut prefix = Prefix::default();
-        self.find_prefix(steps, end, true, &mut prefix);
+        self.find_prefix(steps, end, &mut prefix);
         let (mut reads, mut moved) = (TokenStream::new(), Vec::new());
         for free in free_names(first, &HashSet::new()) {
             match free {
@@ -137,8 +137,7 @@ impl Emitter<'_> {
             }
         };
         let may_be_unassigned = code.slot.is_some() || subject.is_none() && self.slots.may_be_unassigned(first);
-        let is_repeatable = occurrences.len() == 1 || self.is_pure(first, &mut HashSet::new());
-        if may_be_unassigned || !is_repeatable || !occurrences.iter().all(is_same) {
+        if may_be_unassigned || !self.is_pure(first, &mut HashSet::new()) || !occurrences.iter().all(is_same) {
             return None;
         }
         let (bound, copies) = (self.new_bound(), occurrences.iter().map(|o| o.expr.id).collect());
@@ -184,17 +183,12 @@ impl Emitter<'_> {
         Some(quote!(let #name = #value;))
     }
 
-    /// Adds the start of `steps` and `end` to `prefix`. `is_unchanged` is `true` if no assignment precedes them.
-    fn find_prefix<'b>(
-        &self,
-        steps: &'b [Step],
-        end: Option<&'b End>,
-        mut is_unchanged: bool,
-        prefix: &mut Prefix<'b>,
-    ) {
+    /// Adds the start of `steps` and `end` to `prefix`.
+    fn find_prefix<'b>(&self, steps: &'b [Step], end: Option<&'b End>, prefix: &mut Prefix<'b>) {
+        let mut is_unchanged = true;
         for (n, step) in steps.iter().enumerate() {
-            if let Step::Either(arms) = step {
-                arms.iter().for_each(|arm| self.find_prefix(arm, None, is_unchanged, prefix));
+            if let Step::Either(_) = step {
+                return;
             } else if let Step::Let { bound, value, .. } = step {
                 prefix.evaluated.extend(self.is_used_before_blocking(*bound, &steps[n + 1..], end).then_some(value));
             } else if let Step::Read { .. } = step {
@@ -206,9 +200,6 @@ impl Emitter<'_> {
             if self.may_stop(step) {
                 return;
             }
-        }
-        if let Some(End::Either(arms)) = end {
-            arms.iter().for_each(|arm| self.find_prefix(&arm.steps, Some(&arm.end), is_unchanged, prefix));
         }
         end.into_iter().for_each(|end| end.each_expr(&mut |e| prefix.evaluated.push(e)));
     }

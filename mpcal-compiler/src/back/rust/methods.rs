@@ -40,6 +40,8 @@ pub(super) struct Members {
     pub(super) methods: RefCell<Vec<Method>>,
     /// The number of method calls generated so far. Code contains a call if generating it changes this number.
     pub(super) call_count: Cell<usize>,
+    /// The macro calls that pass only names, because passing other arguments has made their code worse.
+    pub(super) names_only: RefCell<HashSet<RegionId>>,
     /// The constant sets that the archetype keeps in fields.
     pub(super) sets: RefCell<Vec<OperatorId>>,
 }
@@ -96,7 +98,9 @@ impl Members {
         }
         let suffix = if *is_macro { "macro" } else { "branch" };
         let stem = if reserved.contains(name) { format!("{name}_{suffix}") } else { name.clone() };
-        let is_free = |name: &str| !reserved.contains(name) && methods.iter().all(|method| method.name != ident(name));
+        let taken: HashSet<String> = methods.iter().map(|method| method.name.to_string().replace("r#", "")).collect();
+        let is_free =
+            |name: &str| !reserved.contains(name) && !taken.contains(name) && !taken.contains(&ident(name).to_string());
         let name = ident(&fresh_snake_name(&stem, is_free));
         methods.push(Method { name: name.clone(), key, is_macro: *is_macro, tokens: quote!(#doc fn #name #rest) });
         name

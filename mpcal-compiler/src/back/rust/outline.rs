@@ -181,7 +181,9 @@ impl Emitter<'_> {
         let mut statement_count = 0;
         body.block.each_step(&mut |step| statement_count += usize::from(!matches!(step, Step::Read { .. })));
         // The second attempt passes only names, which cannot change how the body is generated.
-        for passes_expressions in [true, false] {
+        // A failure is remembered, because each enclosing macro would otherwise double the number of attempts.
+        let failed_count = usize::from(members.names_only.borrow().contains(&id));
+        for passes_expressions in [true, false].into_iter().skip(failed_count) {
             let (mut inner, mut body) = (scope.clone(), body.clone());
             let passed = self.macro_arguments(call, &mut body, passes_expressions, &mut inner);
             if passed.keeps_expression && statement_count <= SHORT_MACRO {
@@ -191,6 +193,7 @@ impl Emitter<'_> {
             let tokens = self.method_call(&heading, &body, &passed.arguments, &inner);
             let is_worse = self.converts_argument.get() || self.problems.borrow().len() > before.1;
             if is_worse && passed.arguments.iter().any(|argument| argument.subject.is_none()) {
+                members.names_only.borrow_mut().insert(id);
                 members.methods.borrow_mut().truncate(before.0);
                 self.problems.borrow_mut().truncate(before.1);
                 self.converts_argument.set(before.2);

@@ -32,7 +32,7 @@ pub(super) fn extract_macro_arguments(tokens: TokenStream, arguments: &mut Vec<T
             out.push(token);
             continue;
         };
-        let is_call = matches!(&out[..], [.., colon, TokenTree::Ident(_), bang] if is(colon, ':') && is(bang, '!'))
+        let is_call = matches!(&out[..], [.., a, b, TokenTree::Ident(_), bang] if is(a, ':') && is(b, ':') && is(bang, '!'))
             && out.iter().rev().take(8).any(|token| matches!(token, TokenTree::Ident(name) if name == "rt"));
         let inner = if is_call && group.delimiter() == Delimiter::Parenthesis {
             arguments.push(group.stream());

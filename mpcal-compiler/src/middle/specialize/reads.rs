@@ -100,29 +100,14 @@ impl ReadEliminator<'_> {
         });
     }
 
-    /// Returns `true` if the `ref` parameters `a` and `b` may refer to the same variable.
-    fn may_alias(&self, a: VariableId, b: VariableId) -> bool {
-        if a == b || [a, b].iter().any(|p| self.model.hidden.contains_key(p)) {
-            return a == b;
-        }
-        let mut is_instantiated = false;
-        for process in &self.model.processes {
-            let parameters = &self.model.archetypes[process.archetype.index()].parameters;
-            let argument = |p| parameters.iter().zip(&process.arguments).find(|(own, _)| **own == p).map(|(_, a)| a);
-            match (argument(a), argument(b)) {
-                (Some(Argument::Ref(x, ..)), Some(Argument::Ref(y, ..))) if x == y => return true,
-                (x, y) => is_instantiated |= x.is_some() && y.is_some(),
-            }
-        }
-        !is_instantiated
-    }
-
     /// Forgets the earlier reads whose values may be stale after the statement `step`. `available` holds the reads
     /// whose values can still be reused.
     fn invalidate(&self, step: &Step, available: &mut AvailableReads) {
         match step {
             Step::Write { parameter, .. } => {
-                available.values.retain(|(p, ..)| !self.may_alias(*p, *parameter));
+                // Two declared parameters of an archetype may alias the same variable, or the same resource.
+                let is_hidden = |p: &VariableId| self.model.hidden.contains_key(p);
+                available.values.retain(|(p, ..)| p != parameter && (is_hidden(p) || is_hidden(parameter)));
             }
             Step::Assign { variable, .. } => {
                 let mentions = |e: &Expr| e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == *variable));
