@@ -39,7 +39,7 @@ pub use local::timer::Timer;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
-pub(crate) use net::mailbox::Goal;
+pub(crate) use net::mailbox::DrainGoal;
 #[cfg(feature = "tls")]
 pub use net::mailbox::Tls;
 pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};

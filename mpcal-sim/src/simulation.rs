@@ -230,7 +230,8 @@ pub enum Failure {
     /// An invariant was violated. The fields are the invariant's name and a description of the violation.
     #[error("invariant {0} is violated: {1}")]
     Invariant(String, String),
-    /// An invariant could not be evaluated, or an upgrade did not take place, so the run proves nothing. The field gives the reason.
+    /// An invariant could not be evaluated, or an upgrade did not take place, so the run proves nothing. The field
+    /// gives the reason.
     #[error("{0}")]
     Unchecked(String),
     /// The workload returned an error or panicked. The field is the error message.

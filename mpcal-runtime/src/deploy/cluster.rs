@@ -68,6 +68,9 @@ pub struct Settings {
     pub data: PathBuf,
     /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
     pub drain: Duration,
+    /// The time that a node whose processes have terminated waits for receivers that it has never reached, before it
+    /// starts to drain. Default: 60 s.
+    pub peer_wait: Duration,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
@@ -106,6 +109,7 @@ impl Default for Settings {
         Self {
             data: "data".into(),
             drain: Duration::from_secs(5),
+            peer_wait: Duration::from_secs(60),
             accept_other_versions: false,
             mailboxes: MailboxConfig::default(),
             log: WalConfig::default(),

@@ -36,6 +36,7 @@ impl<M: Wiring> Deployment<M> {
     pub(super) fn survey_embedded(self, outer: &Plan) -> Result<EmbeddedModel> {
         let constants = self.own_constants()?;
         let (plan, identity) = self.survey(&constants)?;
+        super::aliasing::check(&plan.aliases)?;
         let partners = partners(&plan, outer)?;
         let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| self.wire(core, launches, None));
         Ok(EmbeddedModel { name: M::NAME, constants, identity, plan: Arc::new(plan), partners, open })
@@ -91,10 +92,10 @@ impl NodeCore {
     }
 
     /// Returns the futures that wait until every receiver of a queued message of any model has been connected.
-    pub(super) fn contacts(&self) -> Vec<Boxed<()>> {
-        let mut contacts: Vec<_> = self.resources.lock().contacts.iter().map(|contact| contact()).collect();
-        contacts.extend(self.embedded().iter().flat_map(|core| core.contacts()));
-        contacts
+    pub(super) fn connection_waits(&self) -> Vec<Boxed<()>> {
+        let mut connection_waits: Vec<_> = self.resources.lock().connection_waits.iter().map(|wait| wait()).collect();
+        connection_waits.extend(self.embedded().iter().flat_map(|core| core.connection_waits()));
+        connection_waits
     }
 
     /// Updates the address books of all models, given the address of each process of this one.

@@ -16,7 +16,7 @@ use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
 use crate::exec::node::{FinalState, StopHandle};
 use crate::host::{self, Address, Boxed, Channels, Listener};
-use crate::resource::Goal;
+use crate::resource::DrainGoal;
 use crate::resource::{self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
@@ -58,7 +58,7 @@ pub(super) struct NodeResources {
     /// The functions that wait until the messages of a link are delivered, or the calls of a service have ended.
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that wait until each receiver of a link's queued messages has been connected.
-    pub(super) contacts: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
+    pub(super) connection_waits: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
     /// The cores of the embedded models, in the order of the plan.
@@ -234,8 +234,8 @@ impl NodeCore {
             })
         };
         let mut resources = self.resources.lock();
-        resources.drains.push(wait(Goal::Empty));
-        resources.contacts.push(wait(Goal::Connected));
+        resources.drains.push(wait(DrainGoal::Empty));
+        resources.connection_waits.push(wait(DrainGoal::Connected));
     }
 
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.

@@ -7,7 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::{join_all, select, try_join_all};
 use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
@@ -88,20 +88,17 @@ impl Tasks {
         ended
     }
 
-    /// Waits until every receiver of a queued message has been connected, because it may not have started yet.
-    async fn wait_for_absent_peers(&mut self, signal: impl Future<Output = ()>) {
-        let limit = self.core.cluster.settings.drain;
-        let notice = async {
-            host::sleep(limit).await;
-            tracing::warn!("all processes have terminated, but some messages wait for a peer that has not started");
-            pending().await
-        };
-        tokio::select! {
-            biased;
-            _ = join_all(self.core.contacts()) => {}
-            () = self.core.stop.stopped() => {}
-            () = signal => {}
-            () = notice => {}
+    /// Waits until every receiver of a queued message has been connected, because it may not have started yet. It may
+    /// also be gone for good, so the wait has a time limit.
+    fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
+        let (limit, stop) = (self.core.cluster.settings.peer_wait, self.core.stop.clone());
+        let connections = join_all(self.core.connection_waits());
+        async move {
+            tokio::select! {
+                biased;
+                () = stop.stopped() => {}
+                _ = host::timeout(limit, connections) => {}
+            }
         }
     }
 
@@ -131,7 +128,7 @@ impl Tasks {
         let outcome = self.join_until(&mut signal).await;
         if outcome.is_ok() {
             if !self.is_interrupted {
-                self.wait_for_absent_peers(signal).await;
+                select(pin!(self.wait_for_absent_peers()), signal).await;
             }
             self.drain().await;
         }
@@ -387,18 +384,23 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         is_awaited: impl Fn(&NodeHandle<C>) -> bool,
     ) -> Result<Counters> {
         let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
+        let mut signal = pin!(signal);
         let (outcome, is_interrupted) = {
             let mut joined = pin!(self.join_nodes(is_awaited));
             tokio::select! {
                 biased;
                 ended = &mut joined => (ended, false),
-                () = signal => {
+                () = &mut signal => {
                     handles.iter().for_each(NodeHandle::stop);
                     (joined.await, true)
                 }
             }
         };
         self.is_interrupted |= is_interrupted;
+        if outcome.is_ok() && !is_interrupted && self.has_remote_peers {
+            let waits = join_all(self.nodes.iter().map(|node| node.tasks.wait_for_absent_peers()));
+            select(pin!(waits), signal).await;
+        }
         let closed = self.close(outcome.is_ok()).await;
         outcome.and_then(|counters| closed.map(|()| counters))
     }

@@ -27,6 +27,8 @@ struct Document {
     data: Option<PathBuf>,
     #[serde(default, with = "humantime_serde")]
     drain: Option<Duration>,
+    #[serde(default, with = "humantime_serde")]
+    peer_wait: Option<Duration>,
     #[serde(default)]
     accept_other_versions: bool,
     #[serde(default)]
@@ -178,6 +180,7 @@ impl Document {
         let mut settings = Settings::default();
         settings.data = source.path(self.data.as_ref().unwrap_or(&settings.data));
         settings.drain = self.drain.unwrap_or(settings.drain);
+        settings.peer_wait = self.peer_wait.unwrap_or(settings.peer_wait);
         settings.accept_other_versions = self.accept_other_versions;
         if let Some(table) = self.mailboxes.take() {
             if table.get_ref().delivery.is_some() {

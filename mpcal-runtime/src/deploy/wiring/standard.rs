@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 
 use super::adapters::{adapt, AnyIndex};
 use super::{Bindings, Erased, Parameter, Start, Usage};
+use crate::deploy::aliasing::Provider;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::CAPACITY;
 use crate::deploy::plan::{Claim, Plan};
@@ -160,7 +161,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 Value::Seq(parts) if parts.iter().next() == Some(&usage.id) => true,
                 key => *key == usage.id,
             };
-            let own = || usage.domain.iter().cloned().filter(is_own).collect();
+            let own = || usage.domain.iter().filter(|key| is_own(key)).cloned().collect();
             plan.durable.extend((delivery == Delivery::Durable).then(|| usage.target.channel().to_owned()));
             usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
         };
@@ -305,14 +306,17 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         })
     }
 
-    /// Binds a `Call`. `is_durable` is `true` if the process has durable state. `in_memory` runs the macro.
+    /// Binds a `Call`. `is_durable` is `true` if the call must survive a crash. `in_memory` runs the macro.
     pub fn call(
-        self,
+        mut self,
         is_durable: bool,
         in_memory: Option<impl MappingMacro<Index = I, Read = R, Write = W>>,
     ) -> Result<Erased<I, R, W>> {
         let bindings = self.node.bindings;
         let factory = bindings.services.get(self.usage.target.binding);
+        if factory.is_none() {
+            self.usage.provider = Provider::Variable;
+        }
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.configurable(plan, &["timeout", "concurrency"]);
             plan.durable.extend((is_durable && factory.is_some()).then(|| usage.own_pattern()));

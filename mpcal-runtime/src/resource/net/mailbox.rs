@@ -98,7 +98,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::outbox::Goal;
+pub(crate) use self::outbox::DrainGoal;
 use self::routes::{Routes, Tasks};
 use super::peers::Peers;
 use super::secret::Secret;
@@ -373,11 +373,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// # Cancel safety
     /// This method is cancel safe. Wrap it in a timeout, because a dead receiver never acknowledges.
     pub async fn flushed(&self) {
-        self.reach(Goal::Empty).await;
+        self.reach(DrainGoal::Empty).await;
     }
 
     /// Waits until every outbox has reached `goal`.
-    pub(crate) async fn reach(&self, goal: Goal) {
+    pub(crate) async fn reach(&self, goal: DrainGoal) {
         self.inner.routes.reach(goal).await;
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{ensure, Result};
 use mpcal_check::simulation::{self, Faults, Simulation};
 use mpcal_runtime::conformance::commit;
-use mpcal_runtime::deploy::{Cluster, NodeSpec, Variable};
+use mpcal_runtime::deploy::{BindContext, Cluster, NodeSpec, Variable};
 use mpcal_runtime::resource::{Delivery, Durable, Mailboxes, Shared};
 use mpcal_runtime::standard::LossyLink;
 use mpcal_runtime::value::{Atom, Function, Seq, Set};
@@ -303,13 +303,14 @@ impl MappingMacro for Lossless {
 #[test]
 fn a_node_that_has_terminated_waits_for_a_peer_that_starts_late() {
     let deployment = budgets::deployment().bind_sensor(|_| Ok(Shared::new(7_i64)));
-    let deployment = deployment.bind_net(|process| Ok(Lossless(process.mailboxes(Delivery::Reliable)?)));
+    let open = |process: &BindContext<budgets::Constants, i64>| Ok(Lossless(process.mailboxes(Delivery::Reliable)?));
+    let deployment = deployment.bind_sender_net(open).bind_collector_net(open);
     let run = Simulation::new(1).faults(Faults::none()).run(|_| async move {
         let cluster = deployment.loopback(7000)?;
         let mut sender = deployment.start(&cluster, "sender").await?;
         let finished = async move { sender.run_until(pending()).await };
         let late = async {
-            host::sleep(4 * cluster.settings.drain).await;
+            host::sleep(cluster.settings.drain * 4).await;
             deployment.start(&cluster, "collector").await
         };
         let (_, collector) = tokio::try_join!(finished, late)?;

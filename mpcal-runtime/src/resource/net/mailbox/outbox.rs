@@ -56,9 +56,10 @@ impl Peer {
 
 /// The state of an outbox that a stopping node waits for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Goal {
+pub(crate) enum DrainGoal {
     /// The outbox is empty, or its receiver has been connected at least once.
     Connected,
+    /// Every message has been acknowledged or, with relaxed delivery, sent.
     Empty,
 }
 
@@ -434,8 +435,8 @@ impl Outbox {
     }
 
     /// Waits until the outbox has reached `goal`.
-    pub(super) async fn reach(&self, goal: Goal) {
-        let is_connected = || goal == Goal::Connected && self.has_connected.load(Ordering::SeqCst);
+    pub(super) async fn reach(&self, goal: DrainGoal) {
+        let is_connected = || goal == DrainGoal::Connected && self.has_connected.load(Ordering::SeqCst);
         self.empty.until(|| (self.is_empty() || is_connected()).then_some(())).await;
     }
 

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use super::endpoint::Endpoint;
 use super::link::Link;
 use super::notify::MailboxNotify;
-use super::outbox::{Goal, Outbox, Peer};
+use super::outbox::{DrainGoal, Outbox, Peer};
 use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox};
 use super::{wire, Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
@@ -105,7 +105,7 @@ impl<K: Data> Routes<K> {
     }
 
     /// Waits until every outbox has reached `goal` or has left the address book.
-    pub(super) async fn reach(&self, goal: Goal) {
+    pub(super) async fn reach(&self, goal: DrainGoal) {
         let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
         let outboxes: Vec<_> = self.table.read().iter().filter_map(entry).collect();
         for (index, outbox) in outboxes {
