@@ -590,3 +590,15 @@ fn a_link_starts_without_messages() {
     assert!(is_rejected("CASE n = 1 -> (2 :> <<5>>) @@ <<>> [] OTHER -> <<>>"));
     assert!(!is_rejected("IF n = 1 THEN <<>> ELSE <<>>"));
 }
+
+#[test]
+fn the_argument_of_a_call_has_a_type_of_its_own() {
+    let rust = rust_of(
+        "Naturals, Sequences, TLC",
+        r#"import Call;
+           archetype A(ref pay) { a: pay := [seat |-> 1]; b: await pay.status = "ok"; }
+           variables calls = <<>>, faults = 1;
+           process (p = 1) == instance A(ref calls) mapping calls via Call(ref faults, BOOLEAN);"#,
+    );
+    assert!(rust.contains("pub seat: i64"), "{rust}");
+}

@@ -231,8 +231,11 @@ impl Verdict {
                 (false, true) => "safe, the new version reads the old data",
                 (false, false) => "NOT SAFE for the data of the old version",
             };
-            let declared = self.subjects(*area, true);
-            let names = if declared.is_empty() { String::new() } else { format!(" ({})", declared.join(", ")) };
+            let findings = self.comparison.findings.iter();
+            let faults = findings.filter(|finding| finding.area == *area && finding.impact != Impact::Safe);
+            let faulty = distinct(faults.map(|finding| &*finding.subject));
+            let shown = if faulty.is_empty() { self.subjects(*area, true) } else { faulty };
+            let names = if shown.is_empty() { String::new() } else { format!(" ({})", shown.join(", ")) };
             let _ = writeln!(text, "{}: {verdict}{names}", area_name(*area));
         }
         let notes: Vec<_> = self.assumptions().into_iter().chain([CAVEAT.to_owned()]).collect();

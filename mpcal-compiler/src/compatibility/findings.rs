@@ -299,7 +299,10 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         let finding = match (owner, field.default.is_some()) {
             (Version::New, true) => finding(
                 Impact::Safe,
-                format!("the new field `{name}` gets its default in messages from old nodes, and old nodes ignore it"),
+                format!(
+                    "the new field `{name}` gets its default in messages from old nodes, and old nodes drop it: upgrade \
+                     its receivers first"
+                ),
             ),
             (Version::Old, true) => finding(
                 Impact::Safe,

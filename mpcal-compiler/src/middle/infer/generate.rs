@@ -15,8 +15,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep, VariableId,
-    VariableKind,
+    Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep, Standard,
+    VariableId, VariableKind,
 };
 use crate::syntax::ast::RESTART;
 
@@ -134,7 +134,8 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
     cx.model(untyped);
     cx.solver.solve();
     // A parameter that is only read or only written gets the same type in both directions.
-    for r in cx.refs.values().cloned().collect::<Vec<_>>() {
+    let calls = call_parameters(cx.input.model);
+    for (_, r) in cx.refs.clone().into_iter().filter(|(parameter, _)| !calls.contains(parameter)) {
         cx.solver.try_unify(r.read, r.write);
     }
     // The program that runs the system can supply any string in a constant.
@@ -143,6 +144,14 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
     }
     let recursive = cx.recursive_locations();
     (cx.finalize(), recursive)
+}
+
+/// Returns the parameters that are mapped via `Call`, whose argument and result are unrelated.
+fn call_parameters(model: &Model) -> Vec<VariableId> {
+    let is_call = |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(Standard::Call);
+    let all =
+        model.processes.iter().flat_map(|p| model.archetypes[p.archetype.index()].parameters.iter().zip(&p.mappings));
+    all.filter(|(_, mapping)| mapping.is_some_and(is_call)).map(|(parameter, _)| *parameter).collect()
 }
 
 impl Generator<'_> {
