@@ -138,48 +138,60 @@ Named(heard, count) ==
         either {
           await NodeOf(self) = Sender(broadcast) /\ ~started;
           started := TRUE;
-          with (Choices = Values) {
-            await wish[self] > 0;
-            with (request \in Choices) {
-              wish[self] := wish[self] - 1;
-              said[broadcast][Initial] := NodeOf(self) :> request @@ said[broadcast][Initial];
-            };
+          \* Read wish[self] via Requests
+          await wish[self] > 0;
+          with (request \in Values) {
+            wish[self] := wish[self] - 1;
+            \* Write said[broadcast][Initial] via SignedLink
+            said[broadcast][Initial] := NodeOf(self) :> request @@ said[broadcast][Initial];
           };
         } or {
           await ~echoed;
+          \* Read said[broadcast][Initial] via SignedLink
           with (heard \in SUBSET (DOMAIN said[broadcast][Initial]);
-              lies \in [Liars -> Values];
-              heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[broadcast][Initial][node]]) {
+                lies \in [Liars -> Values];
+                heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[broadcast][Initial][node]]) {
             await Sender(broadcast) \in DOMAIN heard2;
             echoed := TRUE;
+            \* Write said[broadcast][Echo] via SignedLink
             said[broadcast][Echo] := NodeOf(self) :> heard2[Sender(broadcast)] @@ said[broadcast][Echo];
           };
         } or {
           await ~ready;
-          with (heard3 \in SUBSET (DOMAIN said[broadcast][Echo]);
-              lies2 \in [Liars -> Values];
-              value \in Named([node \in heard3 |-> IF node \in Liars THEN lies2[node] ELSE said[broadcast][Echo][node]],
-                Quorum)) {
+          \* Read said[broadcast][Echo] via SignedLink
+          with (heard \in SUBSET (DOMAIN said[broadcast][Echo]);
+                lies \in [Liars -> Values];
+                value \in Named([node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[broadcast][Echo][node]],
+                                Quorum)) {
             ready := TRUE;
+            \* Write said[broadcast][Ready] via SignedLink
             said[broadcast][Ready] := NodeOf(self) :> value @@ said[broadcast][Ready];
           };
         } or {
           await ~ready;
-          with (heard4 \in SUBSET (DOMAIN said[broadcast][Ready]);
-              lies3 \in [Liars -> Values];
-              value2 \in Named([node \in heard4 |-> IF node \in Liars THEN lies3[node]
-                ELSE said[broadcast][Ready][node]], Faults + 1)) {
+          \* At least one of these nodes is honest.
+          \* Read said[broadcast][Ready] via SignedLink
+          with (heard \in SUBSET (DOMAIN said[broadcast][Ready]);
+                lies \in [Liars -> Values];
+                value \in Named([node \in heard |->
+                                  IF node \in Liars THEN lies[node] ELSE said[broadcast][Ready][node]],
+                                Faults + 1)) {
             ready := TRUE;
-            said[broadcast][Ready] := NodeOf(self) :> value2 @@ said[broadcast][Ready];
+            \* Write said[broadcast][Ready] via SignedLink
+            said[broadcast][Ready] := NodeOf(self) :> value @@ said[broadcast][Ready];
           };
         } or {
           await ready;
-          with (heard5 \in SUBSET (DOMAIN said[broadcast][Ready]);
-              lies4 \in [Liars -> Values];
-              value3 \in Named([node \in heard5 |-> IF node \in Liars THEN lies4[node]
-                ELSE said[broadcast][Ready][node]], 2 * Faults + 1)) {
+          \* Enough of these nodes are honest that every other honest node will become ready too.
+          \* Read said[broadcast][Ready] via SignedLink
+          with (heard \in SUBSET (DOMAIN said[broadcast][Ready]);
+                lies \in [Liars -> Values];
+                value \in Named([node \in heard |->
+                                  IF node \in Liars THEN lies[node] ELSE said[broadcast][Ready][node]],
+                                2 * Faults + 1)) {
             done := TRUE;
-            delivered[self] := delivered[self] \cup {value3};
+            \* Write delivered[self] via Replies
+            delivered[self] := delivered[self] \cup {value};
           };
         };
       };
@@ -189,8 +201,9 @@ Named(heard, count) ==
   process (silence = 0)
   {
     fall:
-      said := [broadcast2 \in Broadcasts |-> [kind \in {Initial, Echo, Ready} |->
-            [node \in DOMAIN said[broadcast2][kind] \ Liars |-> said[broadcast2][kind][node]]]];
+      said := [broadcast2 \in Broadcasts |->
+                [kind \in {Initial, Echo, Ready} |->
+                  [node \in DOMAIN said[broadcast2][kind] \ Liars |-> said[broadcast2][kind][node]]]];
   }
 }
 \* END PLUSCAL TRANSLATION

@@ -228,31 +228,37 @@ Then(states, state) == IF state = Now(states) THEN states ELSE Append(states, st
     serve:
       while (TRUE) {
         either {
+          \* Read wish via Wish
           await wishes.left > 0;
           with (kind \in {Look, Vote, Label}; by \in IF kind = Vote THEN {-1, 1} ELSE {0}) {
             wishes := [left |-> wishes.left - 1, looks |-> wishes.looks + (IF kind = Look THEN 1 ELSE 0),
-                  votes |-> wishes.votes + by];
+                       votes |-> wishes.votes + by];
             with (change = [kind |-> kind, by |-> by, key |-> "about", text |-> IF self = 1 THEN "one" ELSE "other"]) {
               if (change.kind = Look) {
-                with (looksRead = Sum(Now(looks[self]))) {
-                  assert looksRead + 1 >= Sum(Now(looks[self]));
-                  looks[self] := Then(looks[self], [Now(looks[self]) EXCEPT ![self] = @ + (looksRead + 1) -
-                        Sum(Now(looks[self]))]);
+                \* Write looks[self] via GrowOnly
+                with (value = Sum(Now(looks[self])) + 1) {
+                  assert value >= Sum(Now(looks[self]));
+                  looks[self] :=
+                    Then(looks[self], [Now(looks[self]) EXCEPT ![self] = @ + value - Sum(Now(looks[self]))]);
                 };
               } else if (change.kind = Vote) {
+                \* Write votes[self] via UpAndDown
                 votes[self] := Then(votes[self], Voted(Now(votes[self]), self, Balance(Now(votes[self])) + change.by));
               } else {
-                labels[self] := Then(labels[self], Written(Now(labels[self]), self,
-                      change.key :> change.text @@ Texts(Now(labels[self]))));
+                \* Write labels[self] via LastWriterWins
+                labels[self] :=
+                  Then(labels[self],
+                       Written(Now(labels[self]), self, change.key :> change.text @@ Texts(Now(labels[self]))));
               };
             };
           };
           done := done + 1;
         } or {
           with (now = [done |-> done, looks |-> Sum(Now(looks[self])), votes |-> Balance(Now(votes[self])),
-                labels |-> Texts(Now(labels[self]))]) {
+                       labels |-> Texts(Now(labels[self]))]) {
             await now # seen;
             seen := now;
+            \* Write screen[self] via Screen
             screens[self] := now;
           };
         };
@@ -272,14 +278,14 @@ Then(states, state) == IF state = Now(states) THEN states ELSE Append(states, st
               looks[me] := Append(looks[me], after);
             };
           } or {
-            with (at2 \in 1..Len(votes[other]); after2 = MergedVotes(Now(votes[me]), votes[other][at2])) {
-              await after2 # Now(votes[me]);
-              votes[me] := Append(votes[me], after2);
+            with (at \in 1..Len(votes[other]); after = MergedVotes(Now(votes[me]), votes[other][at])) {
+              await after # Now(votes[me]);
+              votes[me] := Append(votes[me], after);
             };
           } or {
-            with (at3 \in 1..Len(labels[other]); after3 = MergedEntries(Now(labels[me]), labels[other][at3])) {
-              await after3 # Now(labels[me]);
-              labels[me] := Append(labels[me], after3);
+            with (at \in 1..Len(labels[other]); after = MergedEntries(Now(labels[me]), labels[other][at])) {
+              await after # Now(labels[me]);
+              labels[me] := Append(labels[me], after);
             };
           };
         };

@@ -78,24 +78,37 @@ Empty == "empty"
   {
     supply:
       while (told # Consumers) {
+        \* Read network[self] via ReliableLink
         with (sender \in DOMAIN network[Producer];
-            queue = network[Producer][sender];
-            network2 = [network EXCEPT ![Producer] = [other \in
-              {known \in DOMAIN network[Producer] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-              THEN Tail(queue) ELSE network[Producer][other]]]) {
+              queue = network[Producer][sender];
+              network2 = [network EXCEPT
+                           ![Producer] =
+                             [other \in {known \in DOMAIN network[Producer] : known # sender \/ Len(queue) > 1} |->
+                               IF other = sender THEN Tail(queue) ELSE network[Producer][other]]]) {
           request := Head(queue);
           if (next <= NumItems) {
-            network := [network2 EXCEPT ![request.from] = [other \in DOMAIN network2[request.from]
-                  \cup {Producer} |-> IF other # Producer THEN network2[request.from][other]
-                  ELSE IF Producer \in DOMAIN network2[request.from]
-                  THEN Append(network2[request.from][other], [kind |-> Item, number |-> next])
-                  ELSE <<[kind |-> Item, number |-> next]>>]];
+            \* Write network[request.from] via ReliableLink
+            with (value = [kind |-> Item, number |-> next]) {
+              network := [network2 EXCEPT
+                           ![request.from] =
+                             [other \in DOMAIN network2[request.from] \cup {Producer} |->
+                               IF other # Producer THEN network2[request.from][other]
+                               ELSE IF Producer \in DOMAIN network2[request.from]
+                               THEN Append(network2[request.from][other], value)
+                               ELSE <<value>>]];
+            };
             next := next + 1;
           } else {
-            network := [network2 EXCEPT ![request.from] = [other \in DOMAIN network2[request.from]
-                  \cup {Producer} |-> IF other # Producer THEN network2[request.from][other]
-                  ELSE IF Producer \in DOMAIN network2[request.from]
-                  THEN Append(network2[request.from][other], [kind |-> Empty]) ELSE <<[kind |-> Empty]>>]];
+            \* Write network[request.from] via ReliableLink
+            with (value = [kind |-> Empty]) {
+              network := [network2 EXCEPT
+                           ![request.from] =
+                             [other \in DOMAIN network2[request.from] \cup {Producer} |->
+                               IF other # Producer THEN network2[request.from][other]
+                               ELSE IF Producer \in DOMAIN network2[request.from]
+                               THEN Append(network2[request.from][other], value)
+                               ELSE <<value>>]];
+            };
             told := told \cup {request.from};
           };
         };
@@ -107,14 +120,20 @@ Empty == "empty"
   {
     ask:
       while (working) {
-        network[Producer] := [other \in DOMAIN network[Producer] \cup {self} |-> IF other # self
-              THEN network[Producer][other] ELSE IF self \in DOMAIN network[Producer]
-              THEN Append(network[Producer][other], [kind |-> Ask, from |-> self])
-              ELSE <<[kind |-> Ask, from |-> self]>>];
+        \* Write network[Producer] via ReliableLink
+        with (value = [kind |-> Ask, from |-> self]) {
+          network[Producer] :=
+            [other \in DOMAIN network[Producer] \cup {self} |->
+              IF other # self THEN network[Producer][other]
+              ELSE IF self \in DOMAIN network[Producer] THEN Append(network[Producer][other], value)
+              ELSE <<value>>];
+        };
         take:
+          \* Read network[self] via ReliableLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             answer := Head(queue);
           };
           if (answer.kind = Item) {

@@ -59,16 +59,22 @@ Callers == 1..NumCallers
   {
     echo:
       while (served < NumCallers * Rounds) {
+        \* Read network[self] via ReliableLink
         with (sender \in DOMAIN network[Server];
-            queue = network[Server][sender];
-            network2 = [network EXCEPT ![Server] = [other \in
-              {known \in DOMAIN network[Server] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-              THEN Tail(queue) ELSE network[Server][other]]];
-            message = Head(queue)) {
-          network := [network2 EXCEPT ![message.from] = [other \in DOMAIN network2[message.from]
-                \cup {Server} |-> IF other # Server THEN network2[message.from][other]
-                ELSE IF Server \in DOMAIN network2[message.from] THEN Append(network2[message.from][other], message)
-                ELSE <<message>>]];
+              queue = network[Server][sender];
+              network2 = [network EXCEPT
+                           ![Server] = [other \in {known \in DOMAIN network[Server] :
+                                                    known # sender \/ Len(queue) > 1} |->
+                                         IF other = sender THEN Tail(queue) ELSE network[Server][other]]];
+              message = Head(queue)) {
+          \* Write network[message.from] via ReliableLink
+          network := [network2 EXCEPT
+                       ![message.from] =
+                         [other \in DOMAIN network2[message.from] \cup {Server} |->
+                           IF other # Server THEN network2[message.from][other]
+                           ELSE IF Server \in DOMAIN network2[message.from]
+                           THEN Append(network2[message.from][other], message)
+                           ELSE <<message>>]];
         };
         served := served + 1;
       };
@@ -80,13 +86,20 @@ Callers == 1..NumCallers
     say:
       while (word < Rounds) {
         word := word + 1;
-        network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self THEN network[Server][other]
-              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other],
-              [from |-> self, word |-> word]) ELSE <<[from |-> self, word |-> word]>>];
+        \* Write network[Server] via ReliableLink
+        with (value = [from |-> self, word |-> word]) {
+          network[Server] :=
+            [other \in DOMAIN network[Server] \cup {self} |->
+              IF other # self THEN network[Server][other]
+              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other], value)
+              ELSE <<value>>];
+        };
         hear:
+          \* Read network[self] via ReliableLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             with (message = Head(queue)) {
               assert message.word = word;
             };

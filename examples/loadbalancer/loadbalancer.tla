@@ -182,29 +182,37 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
   {
     balance_:
       while (TRUE) {
-        with (server \in Servers; branch \in 1..2; deadRead = dead[server]) {
-          await branch = 2 => faults > 0;
-          with (faults2 = faults - 1;
-              deadRead2 = ~dead[server];
-              deadRead3 \in {IF branch = 1 THEN deadRead ELSE deadRead2};
-              faults3 \in {IF branch = 1 THEN faults ELSE faults2}) {
-            await ~deadRead3;
-            with (sender \in DOMAIN questions[Balancer];
-                queue = questions[Balancer][sender];
-                questions2 = [questions EXCEPT ![Balancer] = [other \in
-                  {known \in DOMAIN questions[Balancer] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-                  THEN Tail(queue) ELSE questions[Balancer][other]]];
-                questionsRead = Head(queue)) {
-              either {
-                questions := [questions2 EXCEPT ![server] = [other \in DOMAIN questions2[server]
-                      \cup {Balancer} |-> IF other # Balancer THEN questions2[server][other]
-                      ELSE IF Balancer \in DOMAIN questions2[server]
-                      THEN Append(questions2[server][other], questionsRead) ELSE <<questionsRead>>]];
-                faults := faults3;
-              } or {
-                await faults3 > 0;
-                faults := faults3 - 1;
-                questions := [questions2 EXCEPT ![server] = questions2[server]];
+        \* The runtime resolves this choice fairly, which spreads the load over the servers.
+        with (server \in Servers) {
+          \* Read dead[server] via FailureDetector
+          with (branch \in 1..2) {
+            await branch = 2 => faults > 0;
+            with (deadRead \in {IF branch = 1 THEN dead[server] ELSE ~dead[server]};
+                  faults2 \in {IF branch = 1 THEN faults ELSE faults - 1}) {
+              await ~deadRead;
+              \* Read questions[self] via LossyLink
+              with (sender \in DOMAIN questions[Balancer];
+                    queue = questions[Balancer][sender];
+                    questions2 = [questions EXCEPT
+                                   ![Balancer] =
+                                     [other \in {known \in DOMAIN questions[Balancer] :
+                                                  known # sender \/ Len(queue) > 1} |->
+                                       IF other = sender THEN Tail(queue) ELSE questions[Balancer][other]]];
+                    questionsRead = Head(queue)) {
+                \* Write questions[server] via LossyLink
+                either {
+                  questions := [questions2 EXCEPT
+                                 ![server] = [other \in DOMAIN questions2[server] \cup {Balancer} |->
+                                               IF other # Balancer THEN questions2[server][other]
+                                               ELSE IF Balancer \in DOMAIN questions2[server]
+                                               THEN Append(questions2[server][other], questionsRead)
+                                               ELSE <<questionsRead>>]];
+                  faults := faults2;
+                } or {
+                  await faults2 > 0;
+                  faults := faults2 - 1;
+                  questions := [questions2 EXCEPT ![server] = questions2[server]];
+                };
               };
             };
           };
@@ -216,24 +224,31 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
   {
     serve:
       while (TRUE) {
+        \* Read questions[self] via LossyLink
         with (sender \in DOMAIN questions[self]; queue = questions[self][sender]) {
-          questions[self] := [other \in {known \in DOMAIN questions[self] : known # sender \/ Len(queue) > 1} |-> IF
-                other = sender THEN Tail(queue) ELSE questions[self][other]];
-          with (question = Head(queue); file2 \in files[question.file]; file3 = file2) {
-            either {
-              answers[question.from] := [other \in DOMAIN answers[question.from] \cup {self} |-> IF other # self
-                    THEN answers[question.from][other] ELSE IF self \in DOMAIN answers[question.from]
-                    THEN Append(answers[question.from][other],
-                    [from |-> self, file |-> question.file, at |-> question.at, version |-> file3.version,
-                    text |-> IF question.at \in DOMAIN file3.parts THEN file3.parts[question.at] ELSE "",
-                    last |-> question.at = Len(file3.parts)])
-                    ELSE <<[from |-> self, file |-> question.file, at |-> question.at, version |-> file3.version,
-                    text |-> IF question.at \in DOMAIN file3.parts THEN file3.parts[question.at] ELSE "",
-                    last |-> question.at = Len(file3.parts)]>>];
-            } or {
-              await faults > 0;
-              faults := faults - 1;
-              answers[question.from] := answers[question.from];
+          questions[self] :=
+            [other \in {known \in DOMAIN questions[self] : known # sender \/ Len(queue) > 1} |->
+              IF other = sender THEN Tail(queue) ELSE questions[self][other]];
+          with (question = Head(queue)) {
+            \* Read files[question.file] via Disk
+            with (file2 \in files[question.file]) {
+              \* A shorter version may lack this part. The client sees the version in the answer and retries.
+              \* Write answers[question.from] via LossyLink
+              with (value = [from |-> self, file |-> question.file, at |-> question.at, version |-> file2.version,
+                             text |-> IF question.at \in DOMAIN file2.parts THEN file2.parts[question.at] ELSE "",
+                             last |-> question.at = Len(file2.parts)]) {
+                either {
+                  answers[question.from] :=
+                    [other \in DOMAIN answers[question.from] \cup {self} |->
+                      IF other # self THEN answers[question.from][other]
+                      ELSE IF self \in DOMAIN answers[question.from] THEN Append(answers[question.from][other], value)
+                      ELSE <<value>>];
+                } or {
+                  await faults > 0;
+                  faults := faults - 1;
+                  answers[question.from] := answers[question.from];
+                };
+              };
             };
           };
         };
@@ -245,6 +260,7 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
   {
     want:
       while (TRUE) {
+        \* Read wish via Requests
         with (Choices = {"file"}) {
           await wishes > 0;
           with (request \in Choices) {
@@ -258,24 +274,30 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
         source := Balancer;
         ask:
           while (file # NoFile) {
+            \* Write questions[source] via LossyLink
             with (value = [from |-> self, file |-> file, at |-> Len(parts) + 1]) {
               either {
-                questions[source] := [other \in DOMAIN questions[source] \cup {self} |-> IF other # self
-                      THEN questions[source][other] ELSE IF self \in DOMAIN questions[source]
-                      THEN Append(questions[source][other], value) ELSE <<value>>];
+                questions[source] :=
+                  [other \in DOMAIN questions[source] \cup {self} |->
+                    IF other # self THEN questions[source][other]
+                    ELSE IF self \in DOMAIN questions[source] THEN Append(questions[source][other], value)
+                    ELSE <<value>>];
               } or {
                 await faults > 0;
                 faults := faults - 1;
                 questions[source] := questions[source];
               };
             };
+            \* Write late via Timer
             assert TRUE;
             late := late;
             take:
               either {
+                \* Read answers[self] via LossyLink
                 with (sender \in DOMAIN answers[self]; queue = answers[self][sender]) {
-                  answers[self] := [other \in {known \in DOMAIN answers[self] : known # sender \/ Len(queue) > 1} |-> IF
-                        other = sender THEN Tail(queue) ELSE answers[self][other]];
+                  answers[self] :=
+                    [other \in {known \in DOMAIN answers[self] : known # sender \/ Len(queue) > 1} |->
+                      IF other = sender THEN Tail(queue) ELSE answers[self][other]];
                   with (answer = Head(queue)) {
                     if (answer.file # file \/ answer.at # Len(parts) + 1) {
                       goto take;
@@ -283,11 +305,13 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
                       tries := tries - 1;
                       source := Balancer;
                     } else {
+                      \* Stay with this server, because the others may have another version.
                       source := answer.from;
                       version := answer.version;
                       parts := Append(parts, answer.text);
                       tries := Tries;
                       if (answer.last) {
+                        \* Write told via Replies
                         told := told \cup {[file |-> file, version |-> version, parts |-> parts]};
                         file := NoFile;
                       };
@@ -295,14 +319,14 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
                   };
                 };
               } or {
-                with (lateRead \in {FALSE, TRUE}) {
-                  await lateRead;
-                };
+                \* Read late via Timer
+                await TRUE;
                 tries := tries - 1;
                 source := Balancer;
               };
             check:
               if (file # NoFile /\ tries = 0) {
+                \* Write told via Replies
                 told := told \cup {[file |-> file, version |-> AnyVersion, parts |-> <<>>]};
                 file := NoFile;
               };

@@ -91,36 +91,38 @@ Grant == "grant"
   {
     serve:
       while (TRUE) {
+        \* Read network[self] via BoundedLink
         with (sender \in DOMAIN network[Server]; queue = network[Server][sender]) {
-          network[Server] := [other \in {known \in DOMAIN network[Server] : known # sender \/ Len(queue) > 1} |-> IF
-                other = sender THEN Tail(queue) ELSE network[Server][other]];
+          network[Server] :=
+            [other \in {known \in DOMAIN network[Server] : known # sender \/ Len(queue) > 1} |->
+              IF other = sender THEN Tail(queue) ELSE network[Server][other]];
           message := Head(queue);
         };
         handle:
           if (message.kind = Request) {
             if (waiting = <<>>) {
-              with (value = message.from) {
-                with (Capacity = 2) {
-                  await (IF Server \in DOMAIN network[value] THEN Len(network[value][Server]) ELSE 0) < Capacity;
-                };
-                network[value] := [other \in DOMAIN network[value] \cup {Server} |-> IF other # Server
-                      THEN network[value][other] ELSE IF Server \in DOMAIN network[value]
-                      THEN Append(network[value][other], [kind |-> Grant, from |-> Server])
-                      ELSE <<[kind |-> Grant, from |-> Server]>>];
+              \* Write network[message.from] via BoundedLink
+              with (value = [kind |-> Grant, from |-> Server]) {
+                await (IF Server \in DOMAIN network[message.from] THEN Len(network[message.from][Server]) ELSE 0) < 2;
+                network[message.from] :=
+                  [other \in DOMAIN network[message.from] \cup {Server} |->
+                    IF other # Server THEN network[message.from][other]
+                    ELSE IF Server \in DOMAIN network[message.from] THEN Append(network[message.from][other], value)
+                    ELSE <<value>>];
               };
             };
             waiting := Append(waiting, message.from);
           } else {
             waiting := Tail(waiting);
             if (waiting # <<>>) {
-              with (value2 = Head(waiting)) {
-                with (Capacity2 = 2) {
-                  await (IF Server \in DOMAIN network[value2] THEN Len(network[value2][Server]) ELSE 0) < Capacity2;
-                };
-                network[value2] := [other \in DOMAIN network[value2] \cup {Server} |-> IF other # Server
-                      THEN network[value2][other] ELSE IF Server \in DOMAIN network[value2]
-                      THEN Append(network[value2][other], [kind |-> Grant, from |-> Server])
-                      ELSE <<[kind |-> Grant, from |-> Server]>>];
+              \* Write network[Head(waiting)] via BoundedLink
+              with (index = Head(waiting); value = [kind |-> Grant, from |-> Server]) {
+                await (IF Server \in DOMAIN network[index] THEN Len(network[index][Server]) ELSE 0) < 2;
+                network[index] :=
+                  [other \in DOMAIN network[index] \cup {Server} |->
+                    IF other # Server THEN network[index][other]
+                    ELSE IF Server \in DOMAIN network[index] THEN Append(network[index][other], value)
+                    ELSE <<value>>];
               };
             };
           };
@@ -132,29 +134,36 @@ Grant == "grant"
   {
     acquire:
       while (rounds > 0) {
-        with (Capacity = 2) {
-          await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < Capacity;
+        \* Write network[Server] via BoundedLink
+        with (value = [kind |-> Request, from |-> self]) {
+          await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < 2;
+          network[Server] :=
+            [other \in DOMAIN network[Server] \cup {self} |->
+              IF other # self THEN network[Server][other]
+              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other], value)
+              ELSE <<value>>];
         };
-        network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self THEN network[Server][other]
-              ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other],
-              [kind |-> Request, from |-> self]) ELSE <<[kind |-> Request, from |-> self]>>];
         granted:
+          \* Read network[self] via BoundedLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             answer := Head(queue);
           };
           assert answer.kind = Grant;
           holding[self] := TRUE;
         work:
           holding[self] := FALSE;
-          with (Capacity = 2) {
-            await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < Capacity;
+          \* Write network[Server] via BoundedLink
+          with (value = [kind |-> Release, from |-> self]) {
+            await (IF self \in DOMAIN network[Server] THEN Len(network[Server][self]) ELSE 0) < 2;
+            network[Server] :=
+              [other \in DOMAIN network[Server] \cup {self} |->
+                IF other # self THEN network[Server][other]
+                ELSE IF self \in DOMAIN network[Server] THEN Append(network[Server][other], value)
+                ELSE <<value>>];
           };
-          network[Server] := [other \in DOMAIN network[Server] \cup {self} |-> IF other # self
-                THEN network[Server][other] ELSE IF self \in DOMAIN network[Server]
-                THEN Append(network[Server][other], [kind |-> Release, from |-> self])
-                ELSE <<[kind |-> Release, from |-> self]>>];
           rounds := rounds - 1;
       };
   }

@@ -244,176 +244,193 @@ ByQuorum(lengths) ==
     serve:
       while (TRUE) {
         either {
-          with (message \in network[self];
-              m = message;
-              term2 = m.term;
-              promised2 = {};
-              network2 = [to \in Servers |-> IF to \in DOMAIN
-                [s \in {m.from} |-> [kind |-> "promise", from |-> self, term |-> term2, origin |-> origin, log |-> log]]
-                THEN network[to] \cup {[s \in {m.from} |-> [kind |-> "promise", from |-> self, term |-> term2,
-                origin |-> origin, log |-> log]][to]} ELSE network[to]];
-              network3 = IF m.kind = "elect" THEN network2 ELSE network;
-              term3 \in {IF m.term > term THEN term2 ELSE term};
-              promised3 \in {IF m.term > term THEN promised2 ELSE promised};
-              network4 \in {IF m.term > term THEN network3 ELSE network}) {
-            term := term3;
-            if (m.term = term) {
-              if (m.kind = "promise") {
-                if (promised3 # {}) {
-                  with (promised4 \in {promised3 \cup {m.from}};
-                      condition = m.origin > origin \/ (m.origin = origin /\ Len(m.log) > Len(log));
-                      origin2 = m.origin;
-                      origin3 \in {IF condition THEN origin2 ELSE origin}) {
-                    if (condition) {
-                      log := m.log;
-                    };
-                    if (IsQuorum(promised4)) {
-                      promised := {};
-                      origin := term;
-                      held := [s \in Servers |-> 0];
-                      network := [to \in Servers |-> IF to \in DOMAIN
-                            [s \in Servers \ {self} |-> [kind |-> "copy", from |-> self, term |-> term,
-                            start |-> held[s], commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]
-                            THEN network4[to] \cup {[s \in Servers \ {self} |->
-                            [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                            commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]][to]}
-                            ELSE network4[to]];
-                    } else {
-                      network := network4 || origin := origin3 || promised := promised4;
-                    };
-                  };
-                } else {
-                  network := network4 || promised := promised3;
-                };
-              } else {
-                if (m.kind = "copy") {
-                  if (origin < term \/ m.start + Len(m.commands) > Len(log)) {
-                    log := SubSeq(log, 1, m.start) \o m.commands;
-                    origin := term;
-                  };
-                  assert TRUE;
-                  election := election;
-                  if (origin = term) {
-                    length := Max(length, Min(m.decided, Len(log)));
-                  };
-                  network := [to \in Servers |-> IF to \in DOMAIN
-                        [s \in {m.from} |-> [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
-                        length |-> IF origin = term THEN Len(log) ELSE 0]] THEN network4[to]
-                        \cup {[s \in {m.from} |-> [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
-                        length |-> IF origin = term THEN Len(log) ELSE 0]][to]} ELSE network4[to]];
-                } else if (m.kind = "beat") {
-                  assert TRUE;
-                  election := election;
-                  if (origin = term) {
-                    length := Max(length, Min(m.decided, Len(log)));
-                  };
-                  network := [to \in Servers |-> IF to \in DOMAIN
-                        [s \in {m.from} |-> [kind |-> "held", from |-> self, term |-> term, again |-> TRUE,
-                        length |-> IF origin = term THEN Len(log) ELSE 0]] THEN network4[to]
-                        \cup {[s \in {m.from} |-> [kind |-> "held", from |-> self, term |-> term, again |-> TRUE,
-                        length |-> IF origin = term THEN Len(log) ELSE 0]][to]} ELSE network4[to]];
-                } else if (m.kind = "held") {
-                  if (m.length > held[m.from] \/ m.again) {
-                    held[m.from] := Max(held[m.from], m.length);
-                    length := Max(length, ByQuorum([held EXCEPT ![self] = Len(log)]));
-                    if (held[m.from] < Len(log)) {
-                      network := [to \in Servers |-> IF to \in DOMAIN
-                            [s \in {m.from} |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                            commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]] THEN network4[to]
-                            \cup {[s \in {m.from} |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                            commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]][to]}
-                            ELSE network4[to]];
-                    } else {
-                      network := network4;
+          \* Read inbox[self] via Inbox
+          with (m \in network[self]) {
+            \* Macro Join(m.term)
+            \* Write send via Post
+            with (term2 = m.term;
+                  value = [s \in {m.from} |->
+                            [kind |-> "promise", from |-> self, term |-> term2, origin |-> origin, log |-> log]];
+                  term3 \in {IF m.term > term THEN term2 ELSE term};
+                  promised2 \in {IF m.term > term THEN {} ELSE promised};
+                  network2 \in {IF m.term > term
+                                THEN IF m.kind = "elect"
+                                     THEN [to \in Servers |->
+                                            IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]]
+                                     ELSE network
+                                ELSE network}) {
+              term := term3;
+              if (m.term = term) {
+                if (m.kind = "promise") {
+                  if (promised2 # {}) {
+                    with (promised3 \in {promised2 \cup {m.from}};
+                          condition = m.origin > origin \/ (m.origin = origin /\ Len(m.log) > Len(log));
+                          origin2 \in {IF condition THEN m.origin ELSE origin}) {
+                      if (condition) {
+                        log := m.log;
+                      };
+                      if (IsQuorum(promised3)) {
+                        promised := {};
+                        origin := term;
+                        held := [s \in Servers |-> 0];
+                        \* Macro Copy(Servers \ {self})
+                        \* Write send via Post
+                        with (value2 = [s \in Servers \ {self} |->
+                                         [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                          network := [to \in Servers |->
+                                       IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                        };
+                      } else {
+                        network := network2 || origin := origin2 || promised := promised3;
+                      };
                     };
                   } else {
-                    network := network4;
-                  };
-                } else if (m.kind = "ask") {
-                  with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
-                    log := Append(log, m.command);
-                    network := [to \in Servers |-> IF to \in DOMAIN
-                          [s \in upToDate |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]] THEN network4[to]
-                          \cup {[s \in upToDate |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]][to]} ELSE network4[to]];
+                    network := network2 || promised := promised2;
                   };
                 } else {
-                  network := network4;
+                  if (m.kind = "copy") {
+                    if (origin < term \/ m.start + Len(m.commands) > Len(log)) {
+                      log := SubSeq(log, 1, m.start) \o m.commands;
+                      origin := term;
+                    };
+                    \* Macro Follow(m, FALSE)
+                    \* Write election via Timer
+                    assert TRUE;
+                    election := election;
+                    if (origin = term) {
+                      length := Max(length, Min(m.decided, Len(log)));
+                    };
+                    \* Write send via Post
+                    with (value2 = [s \in {m.from} |->
+                                     [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
+                                      length |-> IF origin = term THEN Len(log) ELSE 0]]) {
+                      network := [to \in Servers |->
+                                   IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                    };
+                  } else if (m.kind = "beat") {
+                    \* Macro Follow(m, TRUE)
+                    \* Write election via Timer
+                    assert TRUE;
+                    election := election;
+                    if (origin = term) {
+                      length := Max(length, Min(m.decided, Len(log)));
+                    };
+                    \* Write send via Post
+                    with (value2 = [s \in {m.from} |->
+                                     [kind |-> "held", from |-> self, term |-> term, again |-> TRUE,
+                                      length |-> IF origin = term THEN Len(log) ELSE 0]]) {
+                      network := [to \in Servers |->
+                                   IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                    };
+                  } else if (m.kind = "held") {
+                    if (m.length > held[m.from] \/ m.again) {
+                      held[m.from] := Max(held[m.from], m.length);
+                      length := Max(length, ByQuorum([held EXCEPT ![self] = Len(log)]));
+                      if (held[m.from] < Len(log)) {
+                        \* Macro Copy({m.from})
+                        \* Write send via Post
+                        with (value2 = [s \in {m.from} |->
+                                         [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                          network := [to \in Servers |->
+                                       IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                        };
+                      } else {
+                        network := network2;
+                      };
+                    } else {
+                      network := network2;
+                    };
+                  } else if (m.kind = "ask") {
+                    \* Macro Add(m.command)
+                    with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
+                      log := Append(log, m.command);
+                      \* Macro Copy(upToDate)
+                      \* Write send via Post
+                      with (value2 = [s \in upToDate |->
+                                       [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                        commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                        network := [to \in Servers |->
+                                     IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                      };
+                    };
+                  } else {
+                    network := network2;
+                  };
+                  promised := promised2;
                 };
-                promised := promised3;
+              } else {
+                network := network2 || promised := promised2;
               };
-            } else {
-              network := network4 || promised := promised3;
             };
           };
         } or {
           await ~Leads(self, term, origin);
-          with (electionRead \in {FALSE, TRUE}) {
-            await electionRead;
-          };
+          \* Read election via Timer
+          await TRUE;
+          \* Write election via Timer
           assert TRUE;
           election := election;
+          \* Macro Join(NextTerm(term, self))
           term := NextTerm(term, self);
           promised := {self};
-          network := [to \in Servers |-> IF to \in DOMAIN [s \in Servers \ {self} |->
-                [kind |-> "elect", from |-> self, term |-> term]] THEN network[to]
-                \cup {[s \in Servers \ {self} |-> [kind |-> "elect", from |-> self, term |-> term]][to]}
-                ELSE network[to]];
+          \* Write send via Post
+          with (value = [s \in Servers \ {self} |-> [kind |-> "elect", from |-> self, term |-> term]]) {
+            network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+          };
         } or {
+          \* The current term has a leader.
           await term > 0 /\ origin = term;
-          with (word \in agreement.Asked; command = word) {
+          \* Read ask via Asked
+          with (command \in agreement.Asked) {
             if (Owner(term) = self) {
-              with (upToDate2 = {s \in Servers \ {self} : held[s] = Len(log)}) {
+              \* Macro Add(command)
+              with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
                 log := Append(log, command);
-                network := [to \in Servers |-> IF to \in DOMAIN
-                      [s \in upToDate2 |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                      commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]] THEN network[to]
-                      \cup {[s \in upToDate2 |-> [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                      commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]][to]} ELSE network[to]];
+                \* Macro Copy(upToDate)
+                \* Write send via Post
+                with (value = [s \in upToDate |->
+                                [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                 commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                  network := [to \in Servers |->
+                               IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+                };
               };
             } else {
-              network := [to \in Servers |-> IF to \in DOMAIN
-                    [s \in {Owner(term)} |-> [kind |-> "ask", from |-> self, term |-> term, command |-> command]]
-                    THEN network[to] \cup {[s \in {Owner(term)} |->
-                    [kind |-> "ask", from |-> self, term |-> term, command |-> command]][to]} ELSE network[to]];
+              \* Write send via Post
+              with (value = [s \in {Owner(term)} |->
+                              [kind |-> "ask", from |-> self, term |-> term, command |-> command]]) {
+                network := [to \in Servers |->
+                             IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+              };
             };
           };
         } or {
           await Leads(self, term, origin);
-          with (IsDue = Heartbeats; branch \in 1..2) {
-            await branch = 2 /\ ~IsDue => early > 0;
-            with (early2 = early - 1;
-                early3 = IF ~IsDue THEN early2 ELSE early;
-                heartbeatRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-              with (early4 \in {IF branch = 1 THEN early ELSE early3}) {
-                early := early4;
-              };
-              await heartbeatRead;
-            };
+          \* Read heartbeat via Timeout
+          if (~Heartbeats) {
+            await early > 0;
+            early := early - 1;
           };
-          network := [to \in Servers |-> IF to \in DOMAIN [s \in Servers \ {self} |->
-                [kind |-> "beat", from |-> self, term |-> term, decided |-> length]] THEN network[to]
-                \cup {[s \in Servers \ {self} |-> [kind |-> "beat", from |-> self, term |-> term,
-                decided |-> length]][to]} ELSE network[to]];
+          \* Write send via Post
+          with (value = [s \in Servers \ {self} |->
+                          [kind |-> "beat", from |-> self, term |-> term, decided |-> length]]) {
+            network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+          };
         } or {
           await told < length;
           told := told + 1;
+          \* Write decided via Decided
           with (value = [place |-> told, command |-> log[told]]) {
             assert value \in Decided(agreement);
             agreement := [agreement EXCEPT !.Decided = @ \cup {value}];
           };
         } or {
-          with (branch2 \in 1..2) {
-            await branch2 = 2 => crashes > 0;
-            with (crashes2 = crashes - 1; crashRead \in {IF branch2 = 1 THEN FALSE ELSE TRUE}) {
-              with (crashes3 \in {IF branch2 = 1 THEN crashes ELSE crashes2};
-                  crash2 \in {IF branch2 = 1 THEN crash ELSE TRUE}) {
-                crash := crash2 || crashes := crashes3;
-              };
-              await crashRead;
-            };
-          };
+          \* Read crash via Crash
+          await crashes > 0;
+          crashes := crashes - 1;
+          crash := TRUE;
           promised := {};
           held := [s \in Servers |-> 0];
           length := 0;

@@ -148,62 +148,56 @@ Newest(clients) ==
     serve:
       while (TRUE) {
         either {
+          \* Read wish via Wish
           with (branch \in 1..2;
-              client \in IF branch = 1 THEN {c \in Clients : ~clients[c].waits /\ clients[c].number < Rounds} ELSE {0};
-              clients2 = [clients EXCEPT ![client] = [number |-> clients[client].number + 1, waits |-> TRUE,
-                version |-> 0, known |-> Newest(clients)]];
-              wishRead = CommandOf(client, clients2[client].number);
-              client2 \in IF branch = 2 THEN {c \in Clients : clients[c].waits} ELSE {0};
-              wishRead2 = CommandOf(client2, clients[client2].number);
-              clients3 \in {IF branch = 1 THEN clients2 ELSE clients};
-              wishRead3 \in {IF branch = 1 THEN wishRead ELSE wishRead2}) {
+                client \in IF branch = 1 THEN {c \in Clients : ~clients[c].waits /\ clients[c].number < Rounds}
+                           ELSE {0};
+                clients2 = [clients EXCEPT
+                             ![client] = [number |-> clients[client].number + 1, waits |-> TRUE, version |-> 0,
+                                          known |-> Newest(clients)]];
+                client2 \in IF branch = 2 THEN {c \in Clients : clients[c].waits} ELSE {0};
+                clients3 \in {IF branch = 1 THEN clients2 ELSE clients};
+                wishRead \in {IF branch = 1 THEN CommandOf(client, clients2[client].number)
+                              ELSE CommandOf(client2, clients[client2].number)}) {
             clients := clients3;
-            with (command = wishRead3) {
+            with (command = wishRead) {
+              \* Write ask via Asked
               assert command \in Asked(agreement);
               agreement := [agreement EXCEPT !.Asked = @ \cup {command}];
             };
           };
         } or {
-          with (word \in agreement.Decided; decision = word) {
+          \* Read decided via Decided
+          with (decision \in agreement.Decided) {
             if (decision.place = applied + 1) {
               applied := applied + 1;
-              with (command2 = decision.command) {
-                if (~IsDone(sessions, command2)) {
-                  with (outcome = Outcome(entries, command2)) {
-                    if (command2.op = Put) {
-                      entries := command2.key :> outcome @@ entries;
+              with (command = decision.command) {
+                \* A command that was submitted twice may have been decided twice.
+                if (~IsDone(sessions, command)) {
+                  with (outcome = Outcome(entries, command)) {
+                    if (command.op = Put) {
+                      entries := command.key :> outcome @@ entries;
                     };
-                    sessions := command2.client :> [number |-> command2.number, outcome |-> outcome] @@ sessions;
+                    sessions := command.client :> [number |-> command.number, outcome |-> outcome] @@ sessions;
                   };
                 };
-                with (session = sessions[command2.client]) {
-                  if (clients[[client |-> command2.client, number |-> session.number,
-                        outcome |-> session.outcome].client].waits
-                        /\ clients[[client |-> command2.client, number |-> session.number,
-                        outcome |-> session.outcome].client].number =
-                        [client |-> command2.client, number |-> session.number, outcome |-> session.outcome].number) {
-                    clients := [clients EXCEPT ![[client |-> command2.client, number |-> session.number,
-                          outcome |-> session.outcome].client].waits = FALSE,
-                          ![[client |-> command2.client, number |-> session.number,
-                          outcome |-> session.outcome].client].version =
-                          [client |-> command2.client, number |-> session.number,
-                          outcome |-> session.outcome].outcome.version];
+                with (session = sessions[command.client]) {
+                  \* Write answer via Answer
+                  with (value = [client |-> command.client, number |-> session.number, outcome |-> session.outcome]) {
+                    if (clients[value.client].waits /\ clients[value.client].number = value.number) {
+                      clients := [clients EXCEPT
+                                   ![value.client].waits = FALSE, ![value.client].version = value.outcome.version];
+                    };
                   };
                 };
               };
             };
           };
         } or {
-          with (branch2 \in 1..2) {
-            await branch2 = 2 => crashes > 0;
-            with (crashes2 = crashes - 1; crashRead \in {IF branch2 = 1 THEN FALSE ELSE TRUE}) {
-              with (crashes3 \in {IF branch2 = 1 THEN crashes ELSE crashes2};
-                  crash2 \in {IF branch2 = 1 THEN crash ELSE TRUE}) {
-                crash := crash2 || crashes := crashes3;
-              };
-              await crashRead;
-            };
-          };
+          \* Read crash via Crash
+          await crashes > 0;
+          crashes := crashes - 1;
+          crash := TRUE;
           applied := 0;
           entries := NoEntries;
           sessions := NoSessions;

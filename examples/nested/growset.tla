@@ -135,35 +135,42 @@ Read == "read"
     serve:
       while (TRUE) {
         either {
-          with (branch \in 1..2; requestsRead = [kind |-> Read, number |-> 1, elements |-> {}]) {
+          \* Read requests[self] via Requests
+          with (branch \in 1..2) {
             await branch = 2 => requests[self].left > 0;
             with (element \in IF branch = 2 THEN Elements ELSE {0};
-                requests2 = [requests EXCEPT ![self] = [left |-> requests[self].left - 1, added |-> requests[self].added
-                  \cup {element}]];
-                requestsRead2 = [kind |-> Add, number |-> 0, elements |-> {element}];
-                requestsRead3 \in {IF branch = 1 THEN requestsRead ELSE requestsRead2}) {
-              with (requests3 \in {IF branch = 1 THEN requests ELSE requests2}) {
-                requests := requests3;
+                  requestsRead \in
+                    {IF branch = 1 THEN [kind |-> Read, number |-> 1, elements |-> {}]
+                     ELSE [kind |-> Add, number |-> 0, elements |-> {element}]}) {
+              with (requests2 \in
+                      {IF branch = 1 THEN requests
+                       ELSE [requests EXCEPT
+                              ![self] = [left |-> requests[self].left - 1,
+                                         added |-> requests[self].added \cup {element}]]}) {
+                requests := requests2;
               };
-              with (request = requestsRead3) {
+              with (request = requestsRead) {
                 if (request.kind = Add) {
                   elements := elements \cup request.elements;
                 } else {
+                  \* Write answers[self] via Answers
                   answers[self] := [number |-> request.number, elements |-> elements].elements;
                 };
               };
             };
           };
         } or {
+          \* Read news[self] via News
           with (elements2 \in news[self]) {
             elements := elements \cup elements2;
           };
         } or {
-          with (tickRead \in {FALSE, TRUE}) {
-            await tickRead;
+          \* Read tick via Timer
+          await TRUE;
+          \* Write others via Broadcast
+          with (value = [other \in Replicas \ {self} |-> elements]) {
+            news := [to \in Replicas |-> IF to \in DOMAIN value THEN news[to] \cup {value[to]} ELSE news[to]];
           };
-          news := [to \in Replicas |-> IF to \in DOMAIN [other \in Replicas \ {self} |-> elements] THEN news[to]
-                \cup {[other \in Replicas \ {self} |-> elements][to]} ELSE news[to]];
         };
       };
   }

@@ -77,14 +77,15 @@ Desks == 1..NumDesks
   {
     sign:
       while (TRUE) {
-        with (Choices = Names) {
-          await visits > 0;
-          with (request \in Choices) {
-            visits := visits - 1;
-            signatures[self] := signatures[self] \cup {request};
-          };
+        \* Read visitor via Requests
+        await visits > 0;
+        with (request \in Names) {
+          visits := visits - 1;
+          \* Write signatures[self] via GrowOnlySet
+          signatures[self] := signatures[self] \cup {request};
         };
         tell:
+          \* Write told via Replies
           told := told \cup {Cardinality(signatures[self])};
       };
   }

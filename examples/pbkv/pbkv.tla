@@ -340,7 +340,7 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
     down = [server2 \in Servers |-> FALSE];
     doubts = Doubts;
     users = [wishes |-> Commands, puts |-> [key \in Keys |-> 0], told |-> [key \in Keys |-> 0],
-          known |-> [client \in Clients |-> [key \in Keys |-> 0]], made |-> {}, isRight |-> TRUE];
+             known |-> [client \in Clients |-> [key \in Keys |-> 0]], made |-> {}, isRight |-> TRUE];
     late = FALSE;
     delays = Delays;
 
@@ -349,19 +349,26 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
   {
     judge:
       while (TRUE) {
+        \* Read network[self] via DurableLink
         with (sender \in DOMAIN network[Witness];
-            queue = network[Witness][sender];
-            network2 = [network EXCEPT ![Witness] = [other \in
-              {known \in DOMAIN network[Witness] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-              THEN Tail(queue) ELSE network[Witness][other]]];
-            message = Head(queue)) {
+              queue = network[Witness][sender];
+              network2 = [network EXCEPT
+                           ![Witness] = [other \in {known \in DOMAIN network[Witness] :
+                                                     known # sender \/ Len(queue) > 1} |->
+                                          IF other = sender THEN Tail(queue) ELSE network[Witness][other]]];
+              message = Head(queue)) {
           if (message.epoch > judged) {
             judged := message.epoch;
-            network := [network2 EXCEPT ![message.from] = [other \in DOMAIN network2[message.from]
-                  \cup {Witness} |-> IF other # Witness THEN network2[message.from][other]
-                  ELSE IF Witness \in DOMAIN network2[message.from]
-                  THEN Append(network2[message.from][other], [kind |-> Granted, from |-> Witness, epoch |-> judged])
-                  ELSE <<[kind |-> Granted, from |-> Witness, epoch |-> judged]>>]];
+            \* Write network[message.from] via DurableLink
+            with (value = [kind |-> Granted, from |-> Witness, epoch |-> judged]) {
+              network := [network2 EXCEPT
+                           ![message.from] =
+                             [other \in DOMAIN network2[message.from] \cup {Witness} |->
+                               IF other # Witness THEN network2[message.from][other]
+                               ELSE IF Witness \in DOMAIN network2[message.from]
+                               THEN Append(network2[message.from][other], value)
+                               ELSE <<value>>]];
+            };
           } else {
             network := network2;
           };
@@ -376,56 +383,73 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
       while (TRUE) {
         either {
           await role # Backup /\ ~waits;
+          \* Read requests[self] via Requests
           with (count \in 1..Together;
-              some \in [1..count -> requests[self]];
-              wanted = some;
-              after = After([entries |-> entries[self], answers |-> answered[self]], wanted);
-              changed = {wanted[i].key : i \in DOMAIN wanted} \cap DOMAIN after.entries;
-              told = [client \in {wanted[i].from : i \in DOMAIN wanted} |-> after.answers[client]]) {
+                wanted \in [1..count -> requests[self]];
+                after = After([entries |-> entries[self], answers |-> answered[self]], wanted);
+                changed = {wanted[i].key : i \in DOMAIN wanted} \cap DOMAIN after.entries;
+                told = [client \in {wanted[i].from : i \in DOMAIN wanted} |-> after.answers[client]]) {
             entries[self] := after.entries;
             answered[self] := after.answers;
             if (role = Alone) {
-              answers := [client \in Clients |-> IF client \in DOMAIN told THEN answers[client] \cup {told[client]}
-                    ELSE answers[client]];
+              \* Write answer via Answers
+              answers := [client \in Clients |->
+                           IF client \in DOMAIN told THEN answers[client] \cup {told[client]} ELSE answers[client]];
             } else {
               waits := TRUE;
               owed := told;
-              network[Other(self)] := [other \in DOMAIN network[Other(self)] \cup {self} |-> IF other # self
-                    THEN network[Other(self)][other] ELSE IF self \in DOMAIN network[Other(self)]
-                    THEN Append(network[Other(self)][other], [kind |-> Copy, from |-> self, epoch |-> epoch,
-                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told])
-                    ELSE <<[kind |-> Copy, from |-> self, epoch |-> epoch,
-                    entries |-> [key \in changed |-> after.entries[key]], answers |-> told]>>];
+              \* Write network[Other(self)] via DurableLink
+              with (value = [kind |-> Copy, from |-> self, epoch |-> epoch,
+                             entries |-> [key \in changed |-> after.entries[key]], answers |-> told]) {
+                network[Other(self)] :=
+                  [other \in DOMAIN network[Other(self)] \cup {self} |->
+                    IF other # self THEN network[Other(self)][other]
+                    ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
+                    ELSE <<value>>];
+              };
             };
           };
         } or {
+          \* Read network[self] via DurableLink
           with (sender \in DOMAIN network[self];
-              queue = network[self][sender];
-              network2 = [network EXCEPT ![self] = [other \in
-                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-                THEN Tail(queue) ELSE network[self][other]]];
-              message = Head(queue)) {
+                queue = network[self][sender];
+                network2 = [network EXCEPT
+                             ![self] = [other \in {known \in DOMAIN network[self] :
+                                                    known # sender \/ Len(queue) > 1} |->
+                                         IF other = sender THEN Tail(queue) ELSE network[self][other]]];
+                message = Head(queue)) {
             if (message.kind = Copy) {
               if (message.epoch > epoch) {
+                \* A full state transfer from the server that ran alone.
                 role := Backup;
                 epoch := message.epoch;
                 waits := FALSE;
                 asked := FALSE;
                 entries[self] := message.entries;
                 answered[self] := message.answers;
-                network := [network2 EXCEPT ![message.from] =
-                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
-                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
-                      THEN Append(network2[message.from][other], [kind |-> Copied, from |-> self, epoch |-> epoch])
-                      ELSE <<[kind |-> Copied, from |-> self, epoch |-> epoch]>>]];
+                \* Write network[message.from] via DurableLink
+                with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
+                  network := [network2 EXCEPT
+                               ![message.from] =
+                                 [other \in DOMAIN network2[message.from] \cup {self} |->
+                                   IF other # self THEN network2[message.from][other]
+                                   ELSE IF self \in DOMAIN network2[message.from]
+                                   THEN Append(network2[message.from][other], value)
+                                   ELSE <<value>>]];
+                };
               } else if (role = Backup) {
                 entries[self] := message.entries @@ entries[self];
                 answered[self] := message.answers @@ answered[self];
-                network := [network2 EXCEPT ![message.from] =
-                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
-                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
-                      THEN Append(network2[message.from][other], [kind |-> Copied, from |-> self, epoch |-> epoch])
-                      ELSE <<[kind |-> Copied, from |-> self, epoch |-> epoch]>>]];
+                \* Write network[message.from] via DurableLink
+                with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
+                  network := [network2 EXCEPT
+                               ![message.from] =
+                                 [other \in DOMAIN network2[message.from] \cup {self} |->
+                                   IF other # self THEN network2[message.from][other]
+                                   ELSE IF self \in DOMAIN network2[message.from]
+                                   THEN Append(network2[message.from][other], value)
+                                   ELSE <<value>>]];
+                };
               } else {
                 network := network2;
               };
@@ -436,8 +460,9 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
                 };
                 if (waits) {
                   waits := FALSE;
-                  answers := [client \in Clients |-> IF client \in DOMAIN owed THEN answers[client] \cup {owed[client]}
-                        ELSE answers[client]];
+                  \* Write answer via Answers
+                  answers := [client \in Clients |->
+                               IF client \in DOMAIN owed THEN answers[client] \cup {owed[client]} ELSE answers[client]];
                 };
               };
               network := network2;
@@ -445,33 +470,35 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
           };
         } or {
           await role # Alone /\ ~asked;
-          with (branch \in 1..2; deadRead = down[Other(self)]) {
+          \* Read dead[Other(self)] via FailureDetector
+          with (branch \in 1..2) {
             await branch = 2 => doubts > 0;
-            with (doubts2 = doubts - 1;
-                deadRead2 = ~down[Other(self)];
-                deadRead3 \in {IF branch = 1 THEN deadRead ELSE deadRead2}) {
-              with (doubts3 \in {IF branch = 1 THEN doubts ELSE doubts2}) {
-                doubts := doubts3;
+            with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
+              with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
+                doubts := doubts2;
               };
-              await deadRead3;
+              await deadRead;
             };
           };
           asked := TRUE;
-          network[Witness] := [other \in DOMAIN network[Witness] \cup {self} |-> IF other # self
-                THEN network[Witness][other] ELSE IF self \in DOMAIN network[Witness]
-                THEN Append(network[Witness][other], [kind |-> Ask, from |-> self, epoch |-> epoch])
-                ELSE <<[kind |-> Ask, from |-> self, epoch |-> epoch]>>];
+          \* Write network[Witness] via DurableLink
+          with (value = [kind |-> Ask, from |-> self, epoch |-> epoch]) {
+            network[Witness] :=
+              [other \in DOMAIN network[Witness] \cup {self} |->
+                IF other # self THEN network[Witness][other]
+                ELSE IF self \in DOMAIN network[Witness] THEN Append(network[Witness][other], value)
+                ELSE <<value>>];
+          };
         } or {
           await role = Alone;
-          with (branch2 \in 1..2; deadRead4 = down[Other(self)]) {
-            await branch2 = 2 => doubts > 0;
-            with (doubts4 = doubts - 1;
-                deadRead5 = ~down[Other(self)];
-                deadRead6 \in {IF branch2 = 1 THEN deadRead4 ELSE deadRead5}) {
-              with (doubts5 \in {IF branch2 = 1 THEN doubts ELSE doubts4}) {
-                doubts := doubts5;
+          \* Read dead[Other(self)] via FailureDetector
+          with (branch \in 1..2) {
+            await branch = 2 => doubts > 0;
+            with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
+              with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
+                doubts := doubts2;
               };
-              await ~deadRead6;
+              await ~deadRead;
             };
           };
           role := Primary;
@@ -479,13 +506,14 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
           asked := FALSE;
           waits := TRUE;
           owed := NoAnswers;
-          with (entriesRead = entries[self]; answersRead = answered[self]) {
-            network[Other(self)] := [other \in DOMAIN network[Other(self)] \cup {self} |-> IF other # self
-                  THEN network[Other(self)][other] ELSE IF self \in DOMAIN network[Other(self)]
-                  THEN Append(network[Other(self)][other], [kind |-> Copy, from |-> self, epoch |-> epoch,
-                  entries |-> entriesRead, answers |-> answersRead])
-                  ELSE <<[kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entriesRead,
-                  answers |-> answersRead]>>];
+          \* Write network[Other(self)] via DurableLink
+          with (value = [kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entries[self],
+                         answers |-> answered[self]]) {
+            network[Other(self)] :=
+              [other \in DOMAIN network[Other(self)] \cup {self} |->
+                IF other # self THEN network[Other(self)][other]
+                ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
+                ELSE <<value>>];
           };
         };
       };
@@ -496,46 +524,50 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
   {
     think:
       while (TRUE) {
+        \* Read wish via Wish
         await users.wishes > 0;
         with (kind \in {Get, Put}; key \in Keys) {
-          users := [users EXCEPT !.wishes = @ - 1, !.puts[key] = IF kind = Put THEN @ + 1 ELSE @,
-                !.known[self] = users.told];
+          users := [users EXCEPT
+                     !.wishes = @ - 1, !.puts[key] = IF kind = Put THEN @ + 1 ELSE @, !.known[self] = users.told];
           command := [kind |-> kind, key |-> key, value |-> "new", number |-> Commands - users.wishes];
         };
         ask:
-          requests[server] := requests[server] \cup {[from |-> self, number |-> command.number, kind |-> command.kind,
-                key |-> command.key, value |-> command.value]};
+          \* Write requests[server] via Requests
+          requests[server] :=
+            requests[server]
+            \cup {[from |-> self, number |-> command.number, kind |-> command.kind, key |-> command.key,
+                   value |-> command.value]};
+          \* Write late via Timeout
           assert TRUE;
           late := late;
         hear:
           either {
-            with (answer \in answers[self]; answer2 = answer) {
-              if (answer2.number = command.number) {
-                with (value = [kind |-> command.kind, key |-> command.key, value |-> answer2.value,
-                      version |-> answer2.version];
-                    key = value.key;
-                    version = value.version;
-                    isPut = value.kind = Put) {
-                  users := [users EXCEPT !.isRight = @ /\ version >= users.known[self][key] + (IF isPut THEN 1 ELSE 0)
-                        /\ version <= users.puts[key] /\ ~(isPut /\ <<key, version>> \in users.made),
-                        !.known[self] = [known \in Keys |-> 0], !.told[key] = IF version > @ THEN version ELSE @,
-                        !.made = IF isPut THEN @ \cup {<<key, version>>} ELSE @];
+            \* Read answers[self] via Answer
+            with (answer \in answers[self]) {
+              if (answer.number = command.number) {
+                \* Write told via Told
+                with (value = [kind |-> command.kind, key |-> command.key, value |-> answer.value,
+                               version |-> answer.version];
+                      key = value.key;
+                      version = value.version;
+                      isPut = value.kind = Put) {
+                  users := [users EXCEPT
+                             !.isRight = /\ @
+                                         /\ version >= users.known[self][key] + (IF isPut THEN 1 ELSE 0)
+                                         /\ version <= users.puts[key]
+                                         /\ ~(isPut /\ <<key, version>> \in users.made),
+                             !.known[self] = [known \in Keys |-> 0], !.told[key] = IF version > @ THEN version ELSE @,
+                             !.made = IF isPut THEN @ \cup {<<key, version>>} ELSE @];
                 };
               } else {
                 goto hear;
               };
             };
           } or {
-            with (IsDue = FALSE; branch \in 1..2) {
-              await branch = 2 /\ ~IsDue => delays > 0;
-              with (delays2 = delays - 1;
-                  delays3 = IF ~IsDue THEN delays2 ELSE delays;
-                  lateRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-                with (delays4 \in {IF branch = 1 THEN delays ELSE delays3}) {
-                  delays := delays4;
-                };
-                await lateRead;
-              };
+            \* Read late via Timeout
+            if (~FALSE) {
+              await delays > 0;
+              delays := delays - 1;
             };
             server := Other(server);
             goto ask;

@@ -136,58 +136,74 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
   {
     accept:
       while (TRUE) {
+        \* Read network[Front] via ReliableLink
         with (sender \in DOMAIN network[Front]; queue = network[Front][sender]) {
-          network[Front] := [other \in {known \in DOMAIN network[Front] : known # sender \/ Len(queue) > 1} |-> IF other
-                = sender THEN Tail(queue) ELSE network[Front][other]];
+          network[Front] :=
+            [other \in {known \in DOMAIN network[Front] : known # sender \/ Len(queue) > 1} |->
+              IF other = sender THEN Tail(queue) ELSE network[Front][other]];
           request := Head(queue);
         };
         tried := {};
         forward:
           if (tried = Backends) {
-            network[request.from] := [other \in DOMAIN network[request.from] \cup {Front} |-> IF other # Front
-                  THEN network[request.from][other] ELSE IF Front \in DOMAIN network[request.from]
-                  THEN Append(network[request.from][other], [ok |-> FALSE, id |-> request.id, by |-> Front])
-                  ELSE <<[ok |-> FALSE, id |-> request.id, by |-> Front]>>];
+            \* Write network[request.from] via ReliableLink
+            with (value = [ok |-> FALSE, id |-> request.id, by |-> Front]) {
+              network[request.from] :=
+                [other \in DOMAIN network[request.from] \cup {Front} |->
+                  IF other # Front THEN network[request.from][other]
+                  ELSE IF Front \in DOMAIN network[request.from] THEN Append(network[request.from][other], value)
+                  ELSE <<value>>];
+            };
             goto accept;
           } else {
             with (next \in Backends \ tried) {
               backend := next;
               tried := tried \cup {next};
-              network[next] := [other \in DOMAIN network[next] \cup {Front} |-> IF other # Front
-                    THEN network[next][other] ELSE IF Front \in DOMAIN network[next]
-                    THEN Append(network[next][other], [id |-> request.id, from |-> request.from])
-                    ELSE <<[id |-> request.id, from |-> request.from]>>];
+              \* Write network[next] via ReliableLink
+              with (value = [id |-> request.id, from |-> request.from]) {
+                network[next] :=
+                  [other \in DOMAIN network[next] \cup {Front} |->
+                    IF other # Front THEN network[next][other]
+                    ELSE IF Front \in DOMAIN network[next] THEN Append(network[next][other], value)
+                    ELSE <<value>>];
+              };
             };
           };
         relay:
           either {
+            \* Read network[Back] via ReliableLink
             with (sender \in DOMAIN network[Back];
-                queue = network[Back][sender];
-                network2 = [network EXCEPT ![Back] = [other \in
-                  {known \in DOMAIN network[Back] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-                  THEN Tail(queue) ELSE network[Back][other]]]) {
+                  queue = network[Back][sender];
+                  network2 = [network EXCEPT
+                               ![Back] = [other \in {known \in DOMAIN network[Back] :
+                                                      known # sender \/ Len(queue) > 1} |->
+                                           IF other = sender THEN Tail(queue) ELSE network[Back][other]]]) {
               message := Head(queue);
               if (message.by = backend /\ message.to = request.from /\ message.id = request.id) {
-                network := [network2 EXCEPT ![request.from] =
-                      [other \in DOMAIN network2[request.from] \cup {Front} |-> IF other # Front
-                      THEN network2[request.from][other] ELSE IF Front \in DOMAIN network2[request.from]
-                      THEN Append(network2[request.from][other], [ok |-> TRUE, id |-> message.id, by |-> backend])
-                      ELSE <<[ok |-> TRUE, id |-> message.id, by |-> backend]>>]];
+                \* Write network[request.from] via ReliableLink
+                with (value = [ok |-> TRUE, id |-> message.id, by |-> backend]) {
+                  network := [network2 EXCEPT
+                               ![request.from] =
+                                 [other \in DOMAIN network2[request.from] \cup {Front} |->
+                                   IF other # Front THEN network2[request.from][other]
+                                   ELSE IF Front \in DOMAIN network2[request.from]
+                                   THEN Append(network2[request.from][other], value)
+                                   ELSE <<value>>]];
+                };
               } else {
                 network := network2;
                 goto relay;
               };
             };
           } or {
-            with (branch \in 1..2; suspectedRead = crashed[backend]) {
+            \* Read suspected[backend] via FailureDetector
+            with (branch \in 1..2) {
               await branch = 2 => mistakes > 0;
-              with (mistakes2 = mistakes - 1;
-                  suspectedRead2 = ~crashed[backend];
-                  suspectedRead3 \in {IF branch = 1 THEN suspectedRead ELSE suspectedRead2}) {
-                with (mistakes3 \in {IF branch = 1 THEN mistakes ELSE mistakes2}) {
-                  mistakes := mistakes3;
+              with (suspectedRead \in {IF branch = 1 THEN crashed[backend] ELSE ~crashed[backend]}) {
+                with (mistakes2 \in {IF branch = 1 THEN mistakes ELSE mistakes - 1}) {
+                  mistakes := mistakes2;
                 };
-                await suspectedRead3;
+                await suspectedRead;
               };
             };
             goto forward;
@@ -201,45 +217,35 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
     receive:
       while (TRUE) {
         either {
+          \* Read network[self] via ReliableLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             work := Head(queue);
           };
         } or {
-          with (branch \in 1..2) {
-            await branch = 2 => crashes > 0;
-            with (crashes2 = crashes - 1;
-                crashed2 = [crashed EXCEPT ![self] = TRUE];
-                crashedRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
-                  crashed3 \in {IF branch = 1 THEN crashed ELSE crashed2}) {
-                crashed := crashed3 || crashes := crashes3;
-              };
-              await crashedRead;
-            };
-          };
+          \* Read crashed[self] via Crash
+          await crashes > 0;
+          crashes := crashes - 1;
+          crashed[self] := TRUE;
           goto Done;
         };
         answer:
           either {
-            network[Back] := [other \in DOMAIN network[Back] \cup {self} |-> IF other # self THEN network[Back][other]
-                  ELSE IF self \in DOMAIN network[Back] THEN Append(network[Back][other],
-                  [id |-> work.id, to |-> work.from, by |-> self])
-                  ELSE <<[id |-> work.id, to |-> work.from, by |-> self]>>];
-          } or {
-            with (branch \in 1..2) {
-              await branch = 2 => crashes > 0;
-              with (crashes2 = crashes - 1;
-                  crashed2 = [crashed EXCEPT ![self] = TRUE];
-                  crashedRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-                with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
-                    crashed3 \in {IF branch = 1 THEN crashed ELSE crashed2}) {
-                  crashed := crashed3 || crashes := crashes3;
-                };
-                await crashedRead;
-              };
+            \* Write network[Back] via ReliableLink
+            with (value = [id |-> work.id, to |-> work.from, by |-> self]) {
+              network[Back] :=
+                [other \in DOMAIN network[Back] \cup {self} |->
+                  IF other # self THEN network[Back][other]
+                  ELSE IF self \in DOMAIN network[Back] THEN Append(network[Back][other], value)
+                  ELSE <<value>>];
             };
+          } or {
+            \* Read crashed[self] via Crash
+            await crashes > 0;
+            crashes := crashes - 1;
+            crashed[self] := TRUE;
             goto Done;
           };
       };
@@ -251,16 +257,24 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
     request_:
       while (id < rounds) {
         id := id + 1;
-        network[Front] := [other \in DOMAIN network[Front] \cup {self} |-> IF other # self THEN network[Front][other]
-              ELSE IF self \in DOMAIN network[Front] THEN Append(network[Front][other], [id |-> id, from |-> self])
-              ELSE <<[id |-> id, from |-> self]>>];
+        \* Write network[Front] via ReliableLink
+        with (value = [id |-> id, from |-> self]) {
+          network[Front] :=
+            [other \in DOMAIN network[Front] \cup {self} |->
+              IF other # self THEN network[Front][other]
+              ELSE IF self \in DOMAIN network[Front] THEN Append(network[Front][other], value)
+              ELSE <<value>>];
+        };
         response:
+          \* Read network[self] via ReliableLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             reply := Head(queue);
           };
           assert reply.id = id;
+          \* Write told via Replies
           told := told \cup {[id |-> id, ok |-> reply.ok, by |-> reply.by]};
       };
   }

@@ -137,58 +137,69 @@ CommandOf(number) == [kind |-> IF number % 2 = 0 THEN Put ELSE Get, key |-> "key
     serve:
       while (TRUE) {
         either {
+          \* Read wish via Requests
           with (Choices = {CommandOf(wishes)}) {
             await wishes > 0;
-            with (request \in Choices) {
+            with (command \in Choices) {
               wishes := wishes - 1;
-              with (command = request; time = clocks[self] + 1) {
+              with (time = clocks[self] + 1) {
                 clocks[self] := time;
                 waiting[self] := Append(waiting[self], [time |-> time, command |-> command]);
-                assert DOMAIN [other3 \in Replicas \ {self} |->
-                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]] \subseteq DOMAIN network;
-                network := [receiver \in DOMAIN network |-> IF receiver \notin DOMAIN
-                      [other3 \in Replicas \ {self} |-> [kind |-> Asked, from |-> self, time |-> time,
-                      command |-> command]] THEN network[receiver]
-                      ELSE [other \in DOMAIN network[receiver] \cup {self} |-> IF other # self
-                      THEN network[receiver][other] ELSE IF self \in DOMAIN network[receiver]
-                      THEN Append(network[receiver][other], [other3 \in Replicas \ {self} |->
-                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]][receiver])
-                      ELSE <<[other3 \in Replicas \ {self} |->
-                      [kind |-> Asked, from |-> self, time |-> time, command |-> command]][receiver]>>]];
+                \* Write others via Broadcast
+                with (value = [other \in Replicas \ {self} |->
+                                [kind |-> Asked, from |-> self, time |-> time, command |-> command]]) {
+                  assert DOMAIN value \subseteq DOMAIN network;
+                  network := [receiver \in DOMAIN network |->
+                               IF receiver \notin DOMAIN value THEN network[receiver]
+                               ELSE [other \in DOMAIN network[receiver] \cup {self} |->
+                                      IF other # self THEN network[receiver][other]
+                                      ELSE IF self \in DOMAIN network[receiver]
+                                      THEN Append(network[receiver][other], value[receiver])
+                                      ELSE <<value[receiver]>>]];
+                };
               };
             };
           };
         } or {
+          \* Read network[self] via DurableLink
           with (sender \in DOMAIN network[self];
-              queue = network[self][sender];
-              network2 = [network EXCEPT ![self] = [other \in
-                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-                THEN Tail(queue) ELSE network[self][other]]];
-              message = Head(queue);
-              clocks2 = [clocks EXCEPT ![message.from] = message.time]) {
+                queue = network[self][sender];
+                network2 = [network EXCEPT
+                             ![self] = [other \in {known \in DOMAIN network[self] :
+                                                    known # sender \/ Len(queue) > 1} |->
+                                         IF other = sender THEN Tail(queue) ELSE network[self][other]]];
+                message = Head(queue);
+                clocks2 = [clocks EXCEPT ![message.from] = message.time]) {
             if (message.kind = Asked) {
-              waiting[message.from] := Append(waiting[message.from],
-                    [time |-> message.time, command |-> message.command]);
+              waiting[message.from] :=
+                Append(waiting[message.from], [time |-> message.time, command |-> message.command]);
               clocks := [clocks2 EXCEPT ![self] = Max(clocks2[self], message.time) + 1];
+              \* Write others via Broadcast
               with (value = [other \in Replicas \ {self} |-> [kind |-> Heard, from |-> self, time |-> clocks[self]]]) {
                 assert DOMAIN value \subseteq DOMAIN network2;
-                network := [receiver \in DOMAIN network2 |-> IF receiver \notin DOMAIN value THEN network2[receiver]
-                      ELSE [other \in DOMAIN network2[receiver] \cup {self} |-> IF other # self
-                      THEN network2[receiver][other] ELSE IF self \in DOMAIN network2[receiver]
-                      THEN Append(network2[receiver][other], value[receiver]) ELSE <<value[receiver]>>]];
+                network := [receiver \in DOMAIN network2 |->
+                             IF receiver \notin DOMAIN value THEN network2[receiver]
+                             ELSE [other \in DOMAIN network2[receiver] \cup {self} |->
+                                    IF other # self THEN network2[receiver][other]
+                                    ELSE IF self \in DOMAIN network2[receiver]
+                                    THEN Append(network2[receiver][other], value[receiver])
+                                    ELSE <<value[receiver]>>]];
               };
             } else {
               network := network2 || clocks := clocks2;
             };
           };
         } or {
-          with (by \in Turn(waiting, clocks); first = Head(waiting[by]); command2 = first.command) {
+          with (by \in Turn(waiting, clocks); first = Head(waiting[by]); command = first.command) {
             waiting[by] := Tail(waiting[by]);
-            if (command2.kind = Put) {
-              entries[self] := command2.key :> command2.value @@ entries[self];
+            if (command.kind = Put) {
+              entries[self] := command.key :> command.value @@ entries[self];
             };
-            told[self] := Append(told[self], [by |-> by, time |-> first.time, number |-> command2.number,
-                  value |-> Value(entries[self], command2.key)]);
+            \* Write told[self] via Told
+            told[self] :=
+              Append(told[self],
+                     [by |-> by, time |-> first.time, number |-> command.number,
+                      value |-> Value(entries[self], command.key)]);
           };
         };
       };

@@ -156,6 +156,7 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
         either {
           await promised = Nobody;
           if (ticket = Nothing) {
+            \* Read wish via Requests
             with (Choices = {[requestId |-> wishes]}) {
               await wishes > 0;
               with (request \in Choices) {
@@ -167,38 +168,54 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
           promised := self;
           open := NumNodes - 1;
           agreed := TRUE;
-          assert DOMAIN [other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]] \subseteq DOMAIN network;
-          network := [receiver \in DOMAIN network |-> IF receiver \notin DOMAIN
-                [other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]] THEN network[receiver]
-                ELSE [other \in DOMAIN network[receiver] \cup {self} |-> IF other # self THEN network[receiver][other]
-                ELSE IF self \in DOMAIN network[receiver] THEN
-                Append(network[receiver][other], [other3 \in Nodes \ {self} |->
-                [kind |-> Prepare, from |-> self]][receiver])
-                ELSE <<[other3 \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]][receiver]>>]];
+          \* Macro Tell(Prepare)
+          \* Write others via Broadcast
+          with (value = [other \in Nodes \ {self} |-> [kind |-> Prepare, from |-> self]]) {
+            assert DOMAIN value \subseteq DOMAIN network;
+            network := [receiver \in DOMAIN network |->
+                         IF receiver \notin DOMAIN value THEN network[receiver]
+                         ELSE [other \in DOMAIN network[receiver] \cup {self} |->
+                                IF other # self THEN network[receiver][other]
+                                ELSE IF self \in DOMAIN network[receiver]
+                                THEN Append(network[receiver][other], value[receiver])
+                                ELSE <<value[receiver]>>]];
+          };
         } or {
+          \* Read network[self] via DurableLink
           with (sender \in DOMAIN network[self];
-              queue = network[self][sender];
-              network2 = [network EXCEPT ![self] = [other \in
-                {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other = sender
-                THEN Tail(queue) ELSE network[self][other]]];
-              message = Head(queue)) {
+                queue = network[self][sender];
+                network2 = [network EXCEPT
+                             ![self] = [other \in {known \in DOMAIN network[self] :
+                                                    known # sender \/ Len(queue) > 1} |->
+                                         IF other = sender THEN Tail(queue) ELSE network[self][other]]];
+                message = Head(queue)) {
             if (message.kind = Prepare) {
               if (promised = Nobody) {
                 promised := message.from;
-                network := [network2 EXCEPT ![message.from] =
-                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
-                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
-                      THEN Append(network2[message.from][other], [kind |-> Yes, from |-> self])
-                      ELSE <<[kind |-> Yes, from |-> self]>>]];
+                \* Write network[message.from] via DurableLink
+                with (value = [kind |-> Yes, from |-> self]) {
+                  network := [network2 EXCEPT
+                               ![message.from] =
+                                 [other \in DOMAIN network2[message.from] \cup {self} |->
+                                   IF other # self THEN network2[message.from][other]
+                                   ELSE IF self \in DOMAIN network2[message.from]
+                                   THEN Append(network2[message.from][other], value)
+                                   ELSE <<value>>]];
+                };
               } else if (promised < message.from) {
                 waiting := waiting \cup {message.from};
                 network := network2;
               } else {
-                network := [network2 EXCEPT ![message.from] =
-                      [other \in DOMAIN network2[message.from] \cup {self} |-> IF other # self
-                      THEN network2[message.from][other] ELSE IF self \in DOMAIN network2[message.from]
-                      THEN Append(network2[message.from][other], [kind |-> No, from |-> self])
-                      ELSE <<[kind |-> No, from |-> self]>>]];
+                \* Write network[message.from] via DurableLink
+                with (value = [kind |-> No, from |-> self]) {
+                  network := [network2 EXCEPT
+                               ![message.from] =
+                                 [other \in DOMAIN network2[message.from] \cup {self} |->
+                                   IF other # self THEN network2[message.from][other]
+                                   ELSE IF self \in DOMAIN network2[message.from]
+                                   THEN Append(network2[message.from][other], value)
+                                   ELSE <<value>>]];
+                };
               };
             } else if (message.kind \in {Yes, No}) {
               open := open - 1;
@@ -206,28 +223,39 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
               if (open = 0) {
                 if (agreed) {
                   count[self] := count[self] + 1;
+                  \* Write told via Replies
                   told := told \cup {[requestId |-> ticket, number |-> count[self]]};
                   ticket := Nothing;
                 };
-                with (value = [other \in Nodes \ {self} |-> [kind |-> IF agreed THEN Commit ELSE Abort, from |-> self]])
-                      {
+                \* Macro Tell(IF agreed THEN Commit ELSE Abort)
+                \* Write others via Broadcast
+                with (value = [other \in Nodes \ {self} |->
+                                [kind |-> IF agreed THEN Commit ELSE Abort, from |-> self]]) {
                   assert DOMAIN value \subseteq DOMAIN network2;
-                  with (network3 \in {[receiver \in DOMAIN network2 |-> IF receiver \notin DOMAIN value
-                        THEN network2[receiver] ELSE [other \in DOMAIN network2[receiver]
-                        \cup {self} |-> IF other # self THEN network2[receiver][other]
-                        ELSE IF self \in DOMAIN network2[receiver]
-                        THEN Append(network2[receiver][other], value[receiver]) ELSE <<value[receiver]>>]]}) {
+                  with (network3 \in {[receiver \in DOMAIN network2 |->
+                                        IF receiver \notin DOMAIN value THEN network2[receiver]
+                                        ELSE [other \in DOMAIN network2[receiver] \cup {self} |->
+                                               IF other # self THEN network2[receiver][other]
+                                               ELSE IF self \in DOMAIN network2[receiver]
+                                               THEN Append(network2[receiver][other], value[receiver])
+                                               ELSE <<value[receiver]>>]]}) {
+                    \* Macro Release()
                     if (waiting = {}) {
                       promised := Nobody;
                       network := network3;
                     } else {
                       promised := Smallest(waiting);
                       waiting := waiting \ {promised};
-                      network := [network3 EXCEPT ![promised] =
-                            [other \in DOMAIN network3[promised] \cup {self} |-> IF other # self
-                            THEN network3[promised][other] ELSE IF self \in DOMAIN network3[promised]
-                            THEN Append(network3[promised][other], [kind |-> Yes, from |-> self])
-                            ELSE <<[kind |-> Yes, from |-> self]>>]];
+                      \* Write network[promised] via DurableLink
+                      with (value2 = [kind |-> Yes, from |-> self]) {
+                        network := [network3 EXCEPT
+                                     ![promised] =
+                                       [other \in DOMAIN network3[promised] \cup {self} |->
+                                         IF other # self THEN network3[promised][other]
+                                         ELSE IF self \in DOMAIN network3[promised]
+                                         THEN Append(network3[promised][other], value2)
+                                         ELSE <<value2>>]];
+                      };
                     };
                   };
                 };
@@ -238,17 +266,23 @@ Smallest(nodes) == CHOOSE node \in nodes : \A other \in nodes : node <= other
               if (message.kind = Commit) {
                 count[self] := count[self] + 1;
               };
+              \* Macro Release()
               if (waiting = {}) {
                 promised := Nobody;
                 network := network2;
               } else {
                 promised := Smallest(waiting);
                 waiting := waiting \ {promised};
-                network := [network2 EXCEPT ![promised] = [other \in DOMAIN network2[promised]
-                      \cup {self} |-> IF other # self THEN network2[promised][other]
-                      ELSE IF self \in DOMAIN network2[promised]
-                      THEN Append(network2[promised][other], [kind |-> Yes, from |-> self])
-                      ELSE <<[kind |-> Yes, from |-> self]>>]];
+                \* Write network[promised] via DurableLink
+                with (value = [kind |-> Yes, from |-> self]) {
+                  network := [network2 EXCEPT
+                               ![promised] =
+                                 [other \in DOMAIN network2[promised] \cup {self} |->
+                                   IF other # self THEN network2[promised][other]
+                                   ELSE IF self \in DOMAIN network2[promised]
+                                   THEN Append(network2[promised][other], value)
+                                   ELSE <<value>>]];
+                };
               };
             } else {
               network := network2;

@@ -158,43 +158,42 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
   {
     start:
       seen := Content(Now(carts[self]));
+      \* Write screen[self] via Screen
       screens[self] := seen;
     shop:
       while (TRUE) {
         either {
+          \* Read wish via Requests
           with (Choices = [kind : {Put, Drop}, item : Items]) {
             await wishes > 0;
-            with (request \in Choices) {
+            with (change \in Choices) {
               wishes := wishes - 1;
-              with (change = request) {
-                if (change.kind = Put) {
-                  carts[self] := Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self]))
-                        \cup {change.item}));
-                } else {
-                  carts[self] := Then(carts[self], Changed(Now(carts[self]), self,
-                        Content(Now(carts[self])) \ {change.item}));
-                };
-                seen := Content(Now(carts[self]));
-                screens[self] := seen;
-                assert (change.item \in seen) = (change.kind = Put);
+              if (change.kind = Put) {
+                \* Write cart[self] via AddWins
+                carts[self] :=
+                  Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \cup {change.item}));
+              } else {
+                \* Write cart[self] via AddWins
+                carts[self] :=
+                  Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \ {change.item}));
               };
+              seen := Content(Now(carts[self]));
+              \* Write screen[self] via Screen
+              screens[self] := seen;
+              \* Read your writes: a user sees their own change immediately.
+              assert (change.item \in seen) = (change.kind = Put);
             };
           };
         } or {
           await Content(Now(carts[self])) # seen;
           seen := Content(Now(carts[self]));
+          \* Write screen[self] via Screen
           screens[self] := seen;
         } or {
-          with (branch \in 1..2) {
-            await branch = 2 => crashes > 0;
-            with (crashes2 = crashes - 1; crashRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
-                  down2 \in {IF branch = 1 THEN down ELSE TRUE}) {
-                down := down2 || crashes := crashes3;
-              };
-              await crashRead;
-            };
-          };
+          \* Read crash via Crash
+          await crashes > 0;
+          crashes := crashes - 1;
+          down := TRUE;
           seen := {};
           goto start;
         };
@@ -208,9 +207,9 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     hear:
       while (TRUE) {
         with (node = -self;
-            other \in Nodes;
-            at \in 1..Len(carts[other]);
-            after = Merged(Now(carts[node]), carts[other][at])) {
+              other \in Nodes;
+              at \in 1..Len(carts[other]);
+              after = Merged(Now(carts[node]), carts[other][at])) {
           await after # Now(carts[node]);
           carts[node] := Append(carts[node], after);
         };

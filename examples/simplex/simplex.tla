@@ -202,8 +202,9 @@ Path(blocks, start, slot) ==
 \* BEGIN PLUSCAL TRANSLATION
 --algorithm Simplex {
   variables
-    said \in {[kind \in {Proposal, Vote, Skip, Final} |-> [slot2 \in Slots |->
-          [liar \in (IF slot2 \in silent THEN {} ELSE Liars) |-> NoBlock]]] : silent \in SUBSET Silent};
+    said \in {[kind \in {Proposal, Vote, Skip, Final} |->
+                [slot2 \in Slots |-> [liar \in (IF slot2 \in silent THEN {} ELSE Liars) |-> NoBlock]]]
+             : silent \in SUBSET Silent};
     late = [node \in Honest |-> 1];
     wish = NumSlots;
     log = [reader \in Readers |-> {}];
@@ -217,56 +218,70 @@ Path(blocks, start, slot) ==
         either {
           await self = Leader(slot) /\ voted < slot;
           voted := slot;
-          with (Choices = Values) {
-            await wish > 0;
-            with (request \in Choices) {
-              wish := wish - 1;
-              with (block = [parent |-> tip, value |-> request];
-                  said2 = [said EXCEPT ![Proposal][slot] = self :> block @@ said[Proposal][slot]]) {
+          \* Read wish via Requests
+          await wish > 0;
+          with (request \in Values) {
+            wish := wish - 1;
+            with (block = [parent |-> tip, value |-> request]) {
+              \* Write said[Proposal][slot] via SignedLink
+              with (said2 = [said EXCEPT ![Proposal][slot] = self :> block @@ said[Proposal][slot]]) {
+                \* Write said[Vote][slot] via SignedLink
                 said := [said2 EXCEPT ![Vote][slot] = self :> block @@ said2[Vote][slot]];
               };
             };
           };
         } or {
+          \* A node votes for a valid proposal even if it has already voted to skip the slot.
           await voted < slot;
+          \* Read said[Proposal][slot] via SignedLink
           with (heard \in SUBSET (DOMAIN said[Proposal][slot]);
-              lies \in [Liars -> Blocks];
-              heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[Proposal][slot][node]]) {
+                lies \in [Liars -> Blocks];
+                heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[Proposal][slot][node]]) {
             await Leader(slot) \in DOMAIN heard2;
-            with (block2 = heard2[Leader(slot)]) {
-              with (all = Certificates(said[Vote]);
-                  arrived \in SUBSET (DOMAIN all);
-                  all2 = Certificates(said[Skip]);
-                  arrived2 \in SUBSET (DOMAIN all2)) {
-                await IsValid(block2, slot, [slot2 \in arrived |-> all[slot2]], [slot2 \in arrived2 |-> all2[slot2]]);
+            with (block = heard2[Leader(slot)]) {
+              \* Read certified[Vote] via Certified
+              with (all = Certificates(said[Vote]); arrived \in SUBSET (DOMAIN all)) {
+                \* Read certified[Skip] via Certified
+                with (all2 = Certificates(said[Skip]); arrived2 \in SUBSET (DOMAIN all2)) {
+                  await IsValid(block, slot, [slot2 \in arrived |-> all[slot2]], [slot2 \in arrived2 |-> all2[slot2]]);
+                };
               };
               voted := slot;
-              said[Vote][slot] := self :> block2 @@ said[Vote][slot];
+              \* Write said[Vote][slot] via SignedLink
+              said[Vote][slot] := self :> block @@ said[Vote][slot];
             };
           };
         } or {
+          \* Read late[self] via Patience
           with (fires \in {FALSE, late[self] \in Hasty}) {
             await skipped < slot /\ fires;
           };
           skipped := slot;
+          \* Write said[Skip][slot] via SignedLink
           said[Skip][slot] := self :> NoBlock @@ said[Skip][slot];
         } or {
-          with (all3 = Certificates(said[Vote]);
-              arrived3 \in SUBSET (DOMAIN all3);
-              blocks = [slot2 \in arrived3 |-> all3[slot2]]) {
+          \* Read certified[Vote] via Certified
+          with (all = Certificates(said[Vote]);
+                arrived \in SUBSET (DOMAIN all);
+                blocks = [slot2 \in arrived |-> all[slot2]]) {
             await slot \in DOMAIN blocks;
+            \* A node that has voted to skip the slot must not vote to finalize it.
             if (skipped < slot) {
+              \* Write said[Final][slot] via SignedLink
               said[Final][slot] := self :> blocks[slot] @@ said[Final][slot];
             };
           };
           tip := slot;
           slot := slot + 1;
+          \* Write late[self] via Patience
           late[self] := late[self] + 1;
         } or {
-          with (all4 = Certificates(said[Skip]); arrived4 \in SUBSET (DOMAIN all4)) {
-            await slot \in DOMAIN [slot2 \in arrived4 |-> all4[slot2]];
+          \* Read certified[Skip] via Certified
+          with (all = Certificates(said[Skip]); arrived \in SUBSET (DOMAIN all)) {
+            await slot \in DOMAIN [slot2 \in arrived |-> all[slot2]];
           };
           slot := slot + 1;
+          \* Write late[self] via Patience
           late[self] := late[self] + 1;
         };
       };
@@ -277,18 +292,23 @@ Path(blocks, start, slot) ==
   {
     read:
       while (TRUE) {
+        \* Read certified[Vote] via Certified
         with (all = Certificates(said[Vote]);
-            arrived \in SUBSET (DOMAIN all);
-            blocks = [slot2 \in arrived |-> all[slot2]];
-            all2 = Certificates(said[Final]);
-            arrived2 \in SUBSET (DOMAIN all2);
-            slot3 \in {slot2 \in DOMAIN [slot2 \in arrived2 |-> all2[slot2]] : slot2 > last};
-            path = Path(blocks, last, slot3)) {
-          await Head(path) <= last;
-          assert Head(path) = last;
-          last := slot3;
-          log[self] := log[self] \cup {[i \in 1..Len(path) - 1 |->
-                [slot |-> path[i + 1], value |-> blocks[path[i + 1]].value]]};
+              arrived \in SUBSET (DOMAIN all);
+              blocks = [slot2 \in arrived |-> all[slot2]]) {
+          \* Read certified[Final] via Certified
+          with (all2 = Certificates(said[Final]);
+                arrived2 \in SUBSET (DOMAIN all2);
+                slot3 \in {slot2 \in DOMAIN [slot2 \in arrived2 |-> all2[slot2]] : slot2 > last};
+                path = Path(blocks, last, slot3)) {
+            await Head(path) <= last;
+            assert Head(path) = last;
+            last := slot3;
+            \* Write log[self] via Replies
+            log[self] := log[self]
+                         \cup {[i \in 1..Len(path) - 1 |->
+                                 [slot |-> path[i + 1], value |-> blocks[path[i + 1]].value]]};
+          };
         };
       };
   }

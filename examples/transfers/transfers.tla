@@ -117,6 +117,7 @@ Orders(b) == [to : Branches \ {b}, amount : Amounts]
       while (TRUE) {
         either {
           await payment = Nothing;
+          \* Read wish via Requests
           with (Choices = Orders(self)) {
             await wishes > 0;
             with (request \in Choices) {
@@ -128,34 +129,36 @@ Orders(b) == [to : Branches \ {b}, amount : Amounts]
           await payment # Nothing /\ payment.amount <= accounts[self].balance;
           with (after = [accounts[self] EXCEPT !.balance = @ - payment.amount, !.paid = @ + 1]) {
             accounts[self] := after;
+            \* Write statement[self] via Told
             statements[self] := after;
           };
-          network[payment.to] := [other \in DOMAIN network[payment.to] \cup {self} |-> IF other # self
-                THEN network[payment.to][other] ELSE IF self \in DOMAIN network[payment.to]
-                THEN Append(network[payment.to][other], [from |-> self, amount |-> payment.amount])
-                ELSE <<[from |-> self, amount |-> payment.amount]>>];
+          \* Write network[payment.to] via DurableLink
+          with (value = [from |-> self, amount |-> payment.amount]) {
+            network[payment.to] :=
+              [other \in DOMAIN network[payment.to] \cup {self} |->
+                IF other # self THEN network[payment.to][other]
+                ELSE IF self \in DOMAIN network[payment.to] THEN Append(network[payment.to][other], value)
+                ELSE <<value>>];
+          };
           payment := Nothing;
         } or {
+          \* Read network[self] via DurableLink
           with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] := [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |-> IF other
-                  = sender THEN Tail(queue) ELSE network[self][other]];
+            network[self] :=
+              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                IF other = sender THEN Tail(queue) ELSE network[self][other]];
             with (message = Head(queue);
-                after2 = [accounts[self] EXCEPT !.balance = @ + message.amount, !.received = @ + 1]) {
-              accounts[self] := after2;
-              statements[self] := after2;
+                  after = [accounts[self] EXCEPT !.balance = @ + message.amount, !.received = @ + 1]) {
+              accounts[self] := after;
+              \* Write statement[self] via Told
+              statements[self] := after;
             };
           };
         } or {
-          with (branch \in 1..2) {
-            await branch = 2 => crashes > 0;
-            with (crashes2 = crashes - 1; crashRead \in {IF branch = 1 THEN FALSE ELSE TRUE}) {
-              with (crashes3 \in {IF branch = 1 THEN crashes ELSE crashes2};
-                  down2 \in {IF branch = 1 THEN down ELSE TRUE}) {
-                down := down2 || crashes := crashes3;
-              };
-              await crashRead;
-            };
-          };
+          \* Read crash via Crash
+          await crashes > 0;
+          crashes := crashes - 1;
+          down := TRUE;
           payment := Nothing;
         };
       };
