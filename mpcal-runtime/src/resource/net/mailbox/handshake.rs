@@ -286,7 +286,11 @@ impl<'c> Handshake<'c> {
     }
 
     async fn receive(&mut self) -> io::Result<BytesMut> {
-        let frame = self.reader.next().await.transpose()?;
+        let frame = match self.reader.next().await {
+            // TLS reports a connection that the peer has dropped as an error.
+            Some(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => None,
+            frame => frame.transpose()?,
+        };
         frame.ok_or_else(|| match self.sent_info.is_some() {
             true => io::Error::new(
                 io::ErrorKind::UnexpectedEof,
