@@ -93,7 +93,17 @@ impl Disk for FileSystem {
         }
         file.set_len(0)?;
         file.write_all(std::process::id().to_string().as_bytes())?;
-        Ok(Box::new(file))
+        Ok(Box::new(LockedFile(file)))
+    }
+}
+
+/// A file whose lock is released on drop. Closing the file is not enough: a child process that another thread is
+/// starting has a copy of the descriptor until it calls `exec`.
+struct LockedFile(File);
+
+impl Drop for LockedFile {
+    fn drop(&mut self) {
+        let _ = self.0.unlock();
     }
 }
 
