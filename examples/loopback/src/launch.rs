@@ -7,7 +7,8 @@ use mpcal_runtime::deploy::{Cluster, Deployable, Deployment, RunningCluster};
 
 /// Starts all nodes of `cluster`, or only the node of `process`, which then prints its address once it is ready.
 ///
-/// At shutdown a node waits at most a second for its last messages to be delivered, because its peers may be gone.
+/// At shutdown a node waits at most a second for its last messages to be delivered, because its peers may be gone. A
+/// node that has finished its work waits nine seconds more for a peer that has not started.
 ///
 /// # Errors
 /// Fails if a node cannot start, for example because its port is in use.
