@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use mimalloc::MiMalloc;
 use mpcal_runtime::value::{Seq, Str};
 use raftkv::config::constants;
-use raftkv::model::{Action, Command, Entry, Request};
+use raftkv::raft::{Action, Command, Entry, Request};
 
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;

@@ -38,7 +38,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use self::directory::Directory;
-use crate::model::{
+use crate::raft::{
     self, Action, Answered, Asked, ClientParameters, Command, Constants, Content, Outcome, Queued, Reply, ReplyRecord,
     Report, Request, Sometimes,
 };
@@ -352,7 +352,7 @@ impl Client {
             report,
         };
         let mut node = Node::new();
-        node.spawn(model::Client::new(id, &self.constants, parameters).map_err(|e| internal(&e))?);
+        node.spawn(raft::Client::new(id, &self.constants, parameters).map_err(|e| internal(&e))?);
         self.routes.0.lock().insert(id, reply_sender);
         Ok(ClientSession { id, commands, reports, routes: self.routes.clone(), _node: node })
     }

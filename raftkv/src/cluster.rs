@@ -20,10 +20,10 @@ use tokio::task::JoinSet;
 use crate::client::Client;
 use crate::etcd;
 use crate::gateway::{Gateway, GatewayContext};
-use crate::model::{
+use crate::network::{ClientAddresses, Network, Port};
+use crate::raft::{
     self, Inbox, Message, Post, Queued, ReplyRecord, Request, ServerParameters, Sometimes, Told, Wanted, Wish, NOBODY,
 };
-use crate::network::{ClientAddresses, Network, Port};
 use crate::read_lease::{Promise, Promised};
 
 pub use crate::handle::Handle;
@@ -169,7 +169,7 @@ impl Cluster {
             node.record(&step_log(directory, id)?);
         }
         node.stop_with(&wal);
-        node.spawn(model::Server::new(id, &constants, parameters)?);
+        node.spawn(raft::Server::new(id, &constants, parameters)?);
         let handle = Handle { id, transfer, change, leader, term, vote, log, snapshot, machine };
         let servers = ClientAddresses::new(network);
         let client = Client::with_addresses(servers.names.clone(), self.secret.clone(), etcd::COMMAND_TIMEOUT);

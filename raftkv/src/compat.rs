@@ -6,7 +6,7 @@
 use mpcal_runtime::compat::IdentityAs;
 use mpcal_runtime::Identity;
 
-use crate::model::{Constants, MODEL_HASH};
+use crate::raft::{Constants, MODEL_HASH};
 
 /// The `MODEL_HASH` of servers built from commit b166118.
 const RELEASED_HASH: u64 = 0x3dcc_1ffa_e7d3_d119;

@@ -1,6 +1,6 @@
 //! The values of the model's constants in a deployment, shared by servers and clients.
 
-use crate::model::Constants;
+use crate::raft::Constants;
 
 /// The maximum number of log entries that the leader sends to a follower without an acknowledgement.
 ///

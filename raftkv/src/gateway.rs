@@ -20,8 +20,8 @@ use tokio::task::JoinSet;
 use crate::client;
 use crate::connections;
 use crate::handle::Handle;
-use crate::model::{Machine, ReplyRecord, Request, Store};
 use crate::network::ClientAddresses;
+use crate::raft::{Machine, ReplyRecord, Request, Store};
 use crate::state;
 use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use mpcal_runtime::resource::{Durable, DurableLog, InputSender, Shared};
 use mpcal_runtime::value::Seq;
 
-use crate::model::{Entry, Machine, Snapshot, Wish, NOBODY};
+use crate::raft::{Entry, Machine, Snapshot, Wish, NOBODY};
 use crate::wire::Status;
 
 /// A cloneable handle for inspecting a running server and sending it administrative requests: leadership transfers and

@@ -1,6 +1,6 @@
 //! A replicated key-value store, built on an MPCal model of Raft.
 //!
-//! Consensus and the state machine are generated from `raftkv.tla` and `store.tla` into [`model`]. The other modules
+//! Consensus and the state machine are generated from `raftkv.tla` and `store.tla` into [`raft`]. The other modules
 //! connect the generated code to the outside world: [`config`] loads a cluster's configuration, [`cluster`] starts a
 //! server, [`client`] is the client library, and [`wire`] and [`etcd`] are the two client protocols.
 
@@ -17,13 +17,16 @@ mod gateway;
 mod handle;
 pub mod network;
 mod read_lease;
+pub mod settings;
 mod state;
 pub mod text;
 mod topology;
 pub mod wire;
 
+pub use self::raft as model;
+
 /// The code generated from `raftkv.tla` and `store.tla`.
 #[allow(unnameable_types, unreachable_pub, reason = "generated code")]
-pub mod model {
+pub mod raft {
     mpcal_runtime::include_model!("raftkv");
 }

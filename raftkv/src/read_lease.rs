@@ -20,7 +20,7 @@ use mpcal_runtime::value::Set;
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
-use crate::model::{self, PromisedWrite};
+use crate::raft::{self, PromisedWrite};
 
 /// The time for which a follower promises not to vote or campaign after it hears from the leader. It does not exceed
 /// the election timeout, so these promises do not delay elections.
@@ -46,7 +46,7 @@ impl Promise {
     }
 }
 
-impl model::Promise for Promise {}
+impl raft::Promise for Promise {}
 
 impl MappingMacro for Promise {
     type Index = ();
@@ -86,7 +86,7 @@ impl Promised {
     }
 }
 
-impl model::Promised for Promised {}
+impl raft::Promised for Promised {}
 
 impl MappingMacro for Promised {
     type Index = ();

@@ -6,7 +6,7 @@ use mpcal_runtime::resource::Shared;
 use mpcal_runtime::value::{Function, Str};
 use tokio::sync::watch;
 
-use crate::model::{Change, Content, Machine, Store};
+use crate::raft::{Change, Content, Machine, Store};
 
 /// Read access to this server's copy of the key-value store, with a way to wait for changes. The copy may lag behind
 /// the leader's.

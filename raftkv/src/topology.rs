@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use mpcal_runtime::resource::{Secret, Tls};
 
-use crate::model::Constants;
+use crate::raft::Constants;
 
 /// The configuration of a cluster, from which each of its servers can be started.
 pub struct Cluster {

@@ -30,7 +30,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::bytes::Bytes;
 use tokio_util::codec::{FramedRead, FramedWrite, LengthDelimitedCodec};
 
-use crate::model::{Change, Command, ReplyRecord, Request, Wish};
+use crate::raft::{Change, Command, ReplyRecord, Request, Wish};
 
 /// The version of this protocol.
 const VERSION: u16 = 1;

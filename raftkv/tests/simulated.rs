@@ -22,7 +22,7 @@ use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
 use raftkv::cluster::Cluster;
 use raftkv::config;
-use raftkv::model::Constants;
+use raftkv::raft::Constants;
 use raftkv::wire::ClientRequest;
 
 use crate::history::{HistoryEntry, KeyCommand};

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::EtcdService;
-use crate::model::{Action, Lease};
+use crate::raft::{Action, Lease};
 
 /// The minimum interval between two scans for expired leases. A lease can therefore expire this much later than its
 /// deadline.

@@ -13,7 +13,7 @@ use super::error::{
     TOO_MANY_REQUESTS, VALUE_PROVIDED,
 };
 use super::{range, transaction, EtcdService, COMMAND_TIMEOUT};
-use crate::model::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome, Store};
+use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome, Store};
 use crate::{client, state, text};
 
 #[tonic::async_trait]

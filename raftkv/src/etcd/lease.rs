@@ -14,7 +14,7 @@ use super::api::{
 };
 use super::error::{LEASE_EXISTS, LEASE_NOT_FOUND, TIMED_OUT, TTL_TOO_LARGE};
 use super::EtcdService;
-use crate::model::{Action, Lease};
+use crate::raft::{Action, Lease};
 use crate::{state, text};
 
 /// The minimum time to live (TTL) of a lease, in seconds. A shorter requested TTL is raised to this value, so that a

@@ -5,7 +5,7 @@ use mpcal_runtime::value::Str;
 use super::api::range_request::{SortOrder, SortTarget};
 use super::api::{KeyValue, RangeRequest, RangeResponse, ResponseHeader};
 use super::error::{EtcdError, NO_KEY};
-use crate::model::Content;
+use crate::raft::Content;
 use crate::text;
 
 /// Converts etcd's `key` and `range_end` to the model's range `(from, to)`.

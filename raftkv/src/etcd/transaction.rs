@@ -14,7 +14,7 @@ use super::api::{
 };
 use super::error::{unsupported, EtcdError, DUPLICATE_KEY, NO_KEY, TOO_MANY_OPERATIONS};
 use super::range;
-use crate::model::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome};
+use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome};
 use crate::text;
 
 /// The maximum number of comparisons in a transaction, and of operations in each branch, as in etcd.

@@ -22,7 +22,7 @@ use super::api::{watch_server, Event, KeyValue, ResponseHeader, WatchCreateReque
 use super::error::NO_LEADER;
 use super::{range, EtcdService};
 use crate::handle::Handle;
-use crate::model::{Change, Store};
+use crate::raft::{Change, Store};
 use crate::state::{self, LocalStore};
 use crate::text;
 

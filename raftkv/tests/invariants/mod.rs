@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpcal_runtime::value::{Seq, Str};
 use raftkv::cluster::Handle;
-use raftkv::model::{Action, Entry, Snapshot, Store};
+use raftkv::raft::{Action, Entry, Snapshot, Store};
 
 /// A global view of all servers, with the history that the invariants need.
 #[derive(Default)]

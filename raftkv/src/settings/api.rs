@@ -1,0 +1,26 @@
+//! The settings of etcd's API.
+
+/// The listeners and limits of etcd's API.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct ApiSettings {
+    /// The URLs that this server publishes for etcd clients.
+    pub advertised_urls: Vec<String>,
+    /// The maximum size of a request, in bytes.
+    pub max_request_bytes: usize,
+    /// The maximum number of operations or comparisons in a transaction.
+    pub max_txn_ops: usize,
+    /// The interval between progress notifications on an idle watch that asked for them.
+    pub watch_progress_interval: std::time::Duration,
+}
+
+impl Default for ApiSettings {
+    fn default() -> Self {
+        Self {
+            advertised_urls: Vec::new(),
+            max_request_bytes: 1536 << 10,
+            max_txn_ops: 128,
+            watch_progress_interval: std::time::Duration::from_secs(600),
+        }
+    }
+}

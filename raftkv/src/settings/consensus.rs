@@ -1,0 +1,89 @@
+//! The settings of a server's part in the cluster.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use mpcal_runtime::host::Address;
+use mpcal_runtime::resource::{Secret, Tls};
+
+/// A server's identity, peers, data directory and timeouts.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct ConsensusSettings {
+    /// This server's name, which must occur in `initial_cluster`.
+    pub name: String,
+    /// This server's data directory.
+    pub data: PathBuf,
+    /// The members with which the cluster starts.
+    pub initial_cluster: Vec<InitialMember>,
+    /// `true` if a server without data joins a running cluster instead of forming a new one.
+    pub joins: bool,
+    /// A string that distinguishes this cluster from others with the same members.
+    pub token: String,
+    /// The address on which this server listens for its peers.
+    pub listen_peers: Address,
+    /// The address on which this server offers raftkv's own protocol, if any.
+    pub listen_clients: Option<Address>,
+    /// The shared secret that authenticates servers and the clients of raftkv's own protocol.
+    pub secret: Option<Secret>,
+    /// The settings for mutual TLS between servers.
+    pub tls: Option<Tls>,
+    /// The interval between the leader's heartbeats.
+    pub heartbeat_interval: Duration,
+    /// The shortest election timeout. The longest is twice as long.
+    pub election_timeout: Duration,
+    /// `true` if the leader may serve reads under a lease.
+    pub lease_reads: bool,
+    /// The number of applied entries that stay in the log.
+    pub keep: i64,
+    /// The directory for step logs, or `None` to record none.
+    pub step_log: Option<PathBuf>,
+    /// The origin of these settings, such as a file name, for use in error messages.
+    pub source: String,
+}
+
+/// A member with which a cluster starts.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct InitialMember {
+    /// The member's name.
+    pub name: String,
+    /// The member's position in a cluster file, starting at 1, or `None` if the cluster assigns its id.
+    pub id: Option<i64>,
+    /// The address at which the other members reach it.
+    pub peers: Address,
+    /// The address at which it offers raftkv's own protocol, if any.
+    pub clients: Option<Address>,
+}
+
+impl InitialMember {
+    /// Returns a member that has no fixed id and does not offer raftkv's own protocol.
+    #[must_use]
+    pub fn new(name: String, peers: Address) -> Self {
+        Self { name, id: None, peers, clients: None }
+    }
+}
+
+impl ConsensusSettings {
+    /// Returns the default settings of a cluster whose only member is reached, and listens, at `peers`.
+    #[must_use]
+    pub fn single(name: String, data: PathBuf, peers: Address) -> Self {
+        Self {
+            initial_cluster: vec![InitialMember::new(name.clone(), peers.clone())],
+            name,
+            data,
+            joins: false,
+            token: String::new(),
+            listen_peers: peers,
+            listen_clients: None,
+            secret: None,
+            tls: None,
+            heartbeat_interval: Duration::from_millis(50),
+            election_timeout: Duration::from_millis(200),
+            lease_reads: false,
+            keep: 50_000,
+            step_log: None,
+            source: "the command line".to_owned(),
+        }
+    }
+}
