@@ -4,12 +4,18 @@
 //! past revisions are served from this server's own state machine.
 
 mod compat;
+mod election;
 mod error;
 mod expiry;
+mod fnv;
 mod kv;
 mod lease;
+mod lock;
 mod maintenance;
+mod members;
 mod range;
+mod snapshot;
+mod storage;
 mod transaction;
 mod watch;
 
@@ -19,11 +25,10 @@ pub use self::error::EtcdError;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::future::Future;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{ensure, Result};
+use anyhow::{anyhow, ensure, Result};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
@@ -38,8 +43,10 @@ use tonic::codegen::Service as _;
 use tonic::{Code, Status};
 
 use self::api::cluster_server::ClusterServer;
+use self::api::election::election_server::ElectionServer;
 use self::api::kv_server::KvServer;
 use self::api::lease_server::LeaseServer;
+use self::api::lock::lock_server::LockServer;
 use self::api::maintenance_server::MaintenanceServer;
 use self::api::watch_server::WatchServer;
 use self::api::{Member, ResponseHeader};
@@ -48,13 +55,32 @@ use crate::client::Client;
 use crate::connections;
 use crate::handle::Handle;
 use crate::network::Network;
+use crate::settings::{ConsensusSettings, Settings};
 use crate::state::LocalStore;
 use crate::topology::Cluster;
 
-/// The message types, clients and servers generated from `proto/etcd.proto`.
+/// The message types, clients and servers generated from the files in `proto`.
 #[allow(missing_docs, clippy::all)]
 pub mod api {
     tonic::include_proto!("etcdserverpb");
+
+    // The generated code of the other packages refers to this one by its name.
+    use super::api as etcdserverpb;
+
+    /// The Election service.
+    pub mod election {
+        tonic::include_proto!("v3electionpb");
+    }
+
+    /// gRPC's health checking service.
+    pub mod health {
+        tonic::include_proto!("grpc.health.v1");
+    }
+
+    /// The Lock service.
+    pub mod lock {
+        tonic::include_proto!("v3lockpb");
+    }
 }
 
 /// The time limit for running a command on behalf of an etcd client. It also limits how long a read waits for this
@@ -89,8 +115,7 @@ struct EtcdService {
     handle: Handle,
     cluster_id: u64,
     members: Arc<BTreeMap<i64, Member>>,
-    /// This server's data directory, whose size the status response reports.
-    data: Arc<Path>,
+    settings: Arc<Settings>,
     state: LocalStore,
     clocks: Arc<LeaseClocks>,
     /// A cell that is set once this server's store has caught up with the cluster after startup. Until then, the store
@@ -112,23 +137,44 @@ impl EtcdGateway {
         client: Client,
         handle: Handle,
     ) -> Self {
+        let peers = network
+            .get(&handle.id)
+            .map_or(std::net::SocketAddr::from(([0; 4], 0)).into(), |ports| ports.peers.listen.clone());
+        let consensus = ConsensusSettings::single(format!("server-{}", handle.id), cluster.directory(handle.id), peers);
+        Self::spawn(listener.into_iter().collect(), &Settings::new(consensus), network, client, handle)
+    }
+
+    /// Starts the background tasks, and accepts etcd clients on the listeners in `settings`.
+    ///
+    /// # Errors
+    /// Fails if an address cannot be bound.
+    pub async fn start(settings: &Settings, client: Client, handle: Handle) -> Result<Self> {
+        let mut listeners = Vec::new();
+        for listener in &settings.api.listeners {
+            let bound = listener.address.listen().await;
+            listeners.push(bound.map_err(|error| anyhow!("{error}, see {}", settings.consensus.source))?);
+        }
+        Ok(Self::spawn(listeners, settings, &Network::new(), client, handle))
+    }
+
+    fn spawn(listeners: Vec<Listener>, settings: &Settings, network: &Network, client: Client, handle: Handle) -> Self {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine().clone());
         tasks.spawn(host::task(follow));
         let service = EtcdService {
             client: Arc::new(client),
             command_permits: Arc::new(Semaphore::new(MAX_COMMANDS)),
-            cluster_id: maintenance::cluster_id(network),
-            members: Arc::new(maintenance::members(network)),
-            data: cluster.directory(handle.id).into(),
+            cluster_id: members::cluster_id(network),
+            members: Arc::new(members::members(network)),
+            settings: Arc::new(settings.clone()),
             handle,
             state,
             clocks: Arc::default(),
             caught_up: Arc::default(),
         };
         tasks.spawn(host::task(expiry::run(service.clone())));
-        if let Some(listener) = listener {
-            let service = Arc::new(service);
+        for listener in listeners {
+            let service = Arc::new(service.clone());
             tasks.spawn(host::task(connections::serve(listener, move |stream| serve(stream, service.clone()))));
         }
         Self { _tasks: tasks }
@@ -172,6 +218,8 @@ async fn dispatch(service: Arc<EtcdService>, request: Request<Incoming>) -> Resu
         Some("etcdserverpb.Lease") => LeaseServer::from_arc(service).call(request).await?,
         Some("etcdserverpb.Cluster") => ClusterServer::from_arc(service).call(request).await?,
         Some("etcdserverpb.Maintenance") => MaintenanceServer::from_arc(service).call(request).await?,
+        Some("v3lockpb.Lock") => LockServer::from_arc(service).call(request).await?,
+        Some("v3electionpb.Election") => ElectionServer::from_arc(service).call(request).await?,
         _ => Status::unimplemented("").into_http(),
     };
     // tonic rejects an unknown method with an empty message. Replace that with a message that names the method.

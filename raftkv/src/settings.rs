@@ -4,7 +4,7 @@ mod api;
 mod consensus;
 mod storage;
 
-pub use self::api::ApiSettings;
+pub use self::api::{ApiSettings, ClientListener};
 pub use self::consensus::{ConsensusSettings, InitialMember};
 pub use self::storage::{AutoCompaction, StorageSettings};
 

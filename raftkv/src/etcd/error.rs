@@ -6,7 +6,7 @@ use crate::client;
 
 /// An error that etcd defines: a gRPC status code and a message.
 #[derive(Clone, Copy)]
-pub struct EtcdError(Code, &'static str);
+pub struct EtcdError(pub(super) Code, pub(super) &'static str);
 
 pub(super) const NO_KEY: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: key is not provided");
 pub(super) const KEY_NOT_FOUND: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: key not found");
