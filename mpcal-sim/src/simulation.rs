@@ -15,6 +15,7 @@
 //! 2. All faults have ended and all nodes are running. The workload must now finish within a time limit.
 //!
 //! To test that the system recovers from faults, make the workload await [`World::healed`] before its last requests.
+//! In [liveness mode](Simulation::liveness), only a quorum heals, and the faults of the other nodes never end.
 //!
 //! # Examples
 //!
@@ -55,8 +56,10 @@ mod deployment;
 mod disk;
 mod faults;
 mod host;
+mod liveness;
 mod names;
 mod network;
+mod permanent_faults;
 mod plan;
 mod seeds;
 mod targeted_faults;
@@ -82,6 +85,10 @@ use tokio::time::sleep;
 
 pub use self::deployment::SimulatedCluster;
 use self::host::SimulatedHost;
+pub use self::liveness::Liveness;
+use self::liveness::LivenessPlan;
+pub use self::permanent_faults::PermanentFault;
+use self::permanent_faults::PermanentFaults;
 pub use self::plan::{Fault, Faults, Plan};
 pub use self::seeds::{check, CheckSummary};
 pub use self::targeted_faults::Trigger;
@@ -126,6 +133,7 @@ pub struct Simulation {
     checks: Checks,
     names: names::Names,
     recovery_timeout: Duration,
+    liveness: Option<Liveness>,
 }
 
 /// A model whose invariants a simulation can check. `mpcal_check::Interpreted` implements it.
@@ -207,8 +215,12 @@ pub struct Run<T> {
     pub plan: Plan,
     /// The upgrades that began before the run ended, in chronological order.
     pub upgrades: Vec<Upgrade>,
-    /// The random faults and upgrades of this run, as indices into the list that the seed generates, in which the
-    /// upgrades follow the faults. Shrinking reruns the seed with subsets of these indices.
+    /// The names of the nodes in the [core](World::core).
+    pub core: Vec<String>,
+    /// The permanent faults that began before the run ended, with their start times.
+    pub permanent_faults: Vec<(Duration, PermanentFault)>,
+    /// The random events of this run, as indices into the list that the seed generates: temporary faults, then
+    /// upgrades, then permanent faults. Shrinking reruns the seed with subsets of these indices.
     fault_indices: Vec<usize>,
     /// The workload's return value, or the reason why the run failed.
     pub outcome: Result<T, Failure>,
@@ -257,6 +269,7 @@ impl Simulation {
             checks: Checks::default(),
             names: names::Names::new(),
             recovery_timeout: Duration::from_secs(60),
+            liveness: None,
         }
     }
 
@@ -409,14 +422,25 @@ impl Simulation {
         self
     }
 
+    /// Enables liveness mode, which tests that a healthy quorum makes progress whatever happens to the other nodes.
+    ///
+    /// The seed chooses the quorum, which is called the [core](World::core), and [permanent faults](PermanentFault) for
+    /// the other nodes. The workload must await [`World::healed`], and then finish within the
+    /// [recovery timeout](Self::recovery_timeout). Shrinking removes the permanent faults that a failure does not need.
+    pub fn liveness(&mut self, liveness: Liveness) -> &mut Self {
+        self.liveness = Some(liveness);
+        self
+    }
+
     /// Runs the simulation until the workload finishes or the run fails. Afterwards, this builder is reset to the state
     /// that [`new`](Self::new) returns.
     ///
     /// The workload can use the simulated network. It is never crashed, paused or otherwise targeted by a fault.
     ///
     /// # Panics
-    /// If a [fixed fault](Self::fault) or an [upgrade](Self::upgrade) names an unknown node, or if the operating
-    /// system has run out of threads, timers or file descriptors.
+    /// If a [fixed fault](Self::fault) or an [upgrade](Self::upgrade) names an unknown node, if the
+    /// [core](Self::liveness) cannot be chosen, or if the operating system has run out of threads, timers or file
+    /// descriptors.
     pub fn run<T, E: Display, F: Future<Output = Result<T, E>>>(
         &mut self,
         workload: impl FnOnce(World) -> F,
@@ -429,9 +453,10 @@ impl Simulation {
                 workload.await.map(|value| output.set(Some(value))).map_err(|error| format!("{error:#}"))
             })
         }));
-        let Run { seed, plan, upgrades, fault_indices, outcome, trace, simulated, elapsed } = run;
+        let Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed } =
+            run;
         let outcome = outcome.map(|()| output.take().expect("a run succeeds only if its workload has returned"));
-        Run { seed, plan, upgrades, fault_indices, outcome, trace, simulated, elapsed }
+        Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed }
     }
 
     fn run_erased(&mut self, workload: Workload<'_>) -> Run<()> {
@@ -456,6 +481,7 @@ impl Simulation {
             checks,
             names: host_names,
             recovery_timeout,
+            liveness,
         } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
@@ -469,7 +495,14 @@ impl Simulation {
         }
         let random = Plan::random(&mut seeds.fork(), &faults, &names);
         let rollout = Rollout::new(seed, &next_programs, faults.during);
-        let times: Vec<_> = random.0.iter().map(|(at, _)| *at).chain(rollout.seeded.iter().map(|up| up.at)).collect();
+        // Use the end of the full plan, so that shrinking does not reduce the time that the workload has.
+        let end = random.end().max(fixed_faults.end()).max(rollout.end());
+        let LivenessPlan { core, faults: permanent, end } = match &liveness {
+            Some(liveness) => liveness.plan(seed, &names, end),
+            None => LivenessPlan { core: names, faults: Vec::new(), end },
+        };
+        let temporary = random.0.iter().map(|(at, _)| *at).chain(rollout.seeded.iter().map(|up| up.at));
+        let times: Vec<_> = temporary.chain(permanent.iter().map(|(at, _)| *at)).collect();
         let mut fault_indices: Vec<_> = (0..times.len()).collect();
         fault_indices.retain(|index| only.as_ref().is_none_or(|only| only.contains(index)));
         let selected = fault_indices.iter().filter_map(|index| random.0.get(*index));
@@ -478,8 +511,9 @@ impl Simulation {
         let selected = fault_indices.iter().filter_map(|index| rollout.seeded.get(index.checked_sub(random.0.len())?));
         let mut upgrades: Vec<_> = selected.chain(&rollout.fixed).cloned().collect();
         upgrades.sort_by_key(|upgrade| upgrade.at);
-        // Use the end of the full plan, so that shrinking does not reduce the time that the workload has.
-        let end = random.end().max(fixed_faults.end()).max(rollout.end());
+        let first_permanent = times.len() - permanent.len();
+        let selected = fault_indices.iter().filter_map(|index| permanent.get(index.checked_sub(first_permanent)?));
+        let permanent: Vec<_> = selected.cloned().collect();
         let drift = i64::from(faults.drift.min(Faults::MAX_DRIFT));
         let mut drifts = seeds.fork();
         let nodes = nodes
@@ -492,6 +526,7 @@ impl Simulation {
             .collect();
         let world = World::new(seeds, nodes, checks, trace);
         *world.network().names.lock() = host_names;
+        world.permanent_faults().core = core;
         world.nodes().for_each(|node| world.start_node(node));
         let life = SimulatedHost::new(world.clone(), world.workload_id(), std::sync::Arc::default());
         let mut workload = pin!(within(life, workload(world.clone())));
@@ -503,19 +538,24 @@ impl Simulation {
             biased;
             failure = world.failure() => Err(failure),
             result = workload => world.verdict(result),
-            () = async { world.inject_faults(&plan, &upgrades, end).await; sleep(recovery_timeout).await } => Err(Failure::NoProgress(recovery_timeout)),
+            () = async { world.inject_faults(&plan, &upgrades, &permanent, end).await; sleep(recovery_timeout).await } => Err(Failure::NoProgress(recovery_timeout)),
         };
         let simulated = world.elapsed();
         let outcome = match upgrades.iter().find(|upgrade| upgrade.at + upgrade.downtime > simulated) {
             Some(Upgrade { node, .. }) if outcome.is_ok() => Err(Failure::Unchecked(format!(
                 "the workload finished before {node} was upgraded: let it wait for `World::healed`"
             ))),
+            None if outcome.is_ok() && liveness.is_some() && !world.is_healed() => Err(Failure::Unchecked(
+                "the workload finished before the core had healed: let it wait for `World::healed`".to_owned(),
+            )),
             _ => outcome,
         };
         plan.0.retain(|(at, _)| *at <= simulated);
         upgrades.retain(|upgrade| upgrade.at <= simulated);
         fault_indices.retain(|index| times[*index] <= simulated);
-        Run { seed, plan, upgrades, fault_indices, outcome, trace: world.end(), simulated, elapsed: Duration::ZERO }
+        let PermanentFaults { core, injected: permanent_faults } = world.permanent_faults().clone();
+        let (trace, elapsed) = (world.end(), Duration::ZERO);
+        Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed }
     }
 }
 

@@ -139,6 +139,11 @@ impl SimulatedDisk {
         self.unlock();
         self.namespace.lock().lose_power(rng);
     }
+
+    /// Removes all files and directories.
+    pub(super) fn erase(&self) {
+        *self.namespace.lock() = Namespace::default();
+    }
 }
 
 /// A handle to an open file on the simulated disk.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::time::sleep_until;
 
+use super::permanent_faults::PermanentFault;
 use super::plan::{Fault, Plan};
 use super::upgrades::Upgrade;
 use super::world::{NodeId, World};
@@ -23,6 +24,7 @@ pub(super) enum FaultEdge {
 enum Event<'p> {
     Fault(&'p Fault),
     Upgrade(&'p Upgrade),
+    Permanent(&'p PermanentFault),
 }
 
 /// The combined effect of the faults that are currently active on a node.
@@ -30,6 +32,8 @@ enum Event<'p> {
 pub(super) struct ActiveFaults {
     /// The number of active faults that keep the node down.
     pub(super) crashes: u32,
+    /// The number of those `crashes` that never end.
+    pub(super) permanent_crashes: u32,
     /// The number of active faults that pause the node.
     pub(super) pauses: u32,
     /// The number of active faults that fill the node's disk.
@@ -56,15 +60,23 @@ impl FaultEdge {
 }
 
 impl World {
-    /// Begins and ends each fault of `plan`, and each of `upgrades`, at its scheduled time.
+    /// Begins and ends each fault of `plan`, and each of `upgrades`, at its scheduled time. Also begins each of
+    /// the `permanent` faults.
     ///
-    /// Returns once all faults have ended and all nodes are running again, but no earlier than `end` after the start of
-    /// the run.
-    pub(super) async fn inject_faults(&self, plan: &Plan, upgrades: &[Upgrade], end: Duration) {
+    /// Returns once all temporary faults have ended and the core is running again, but no earlier than `end` after the
+    /// start of the run.
+    pub(super) async fn inject_faults(
+        &self,
+        plan: &Plan,
+        upgrades: &[Upgrade],
+        permanent: &[(Duration, PermanentFault)],
+        end: Duration,
+    ) {
         let faults = plan.0.iter().map(|(at, fault)| (*at, Event::Fault(fault), fault.duration()));
         let upgrades = upgrades.iter().map(|upgrade| (upgrade.at, Event::Upgrade(upgrade), Some(upgrade.downtime)));
+        let permanent = permanent.iter().map(|(at, fault)| (*at, Event::Permanent(fault), None));
         let mut events = Vec::new();
-        for (at, event, duration) in faults.chain(upgrades) {
+        for (at, event, duration) in faults.chain(upgrades).chain(permanent) {
             events.push((at, event, FaultEdge::Begins));
             events.extend(duration.map(|time| (at + time, event, FaultEdge::Ends)));
         }
@@ -79,6 +91,7 @@ impl World {
                     self.apply(fault, edge);
                 }
                 Event::Upgrade(upgrade) => self.upgrade(upgrade, edge),
+                Event::Permanent(fault) => self.inject(fault.clone()),
             }
         }
         sleep_until(self.start() + end).await;

@@ -98,7 +98,7 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary 
         let new_simulation = || Simulation { only: only.clone(), ..Simulation::new(seed) };
         let result = run(new_simulation());
         checked.seeds += 1;
-        checked.faults += result.plan.0.len() as u64;
+        checked.faults += (result.plan.0.len() + result.permanent_faults.len()) as u64;
         checked.simulated += result.simulated;
         checked.elapsed = start.elapsed();
         if result.outcome.is_err() {
@@ -169,16 +169,33 @@ fn is_same_failure(one: &Failure, other: &Failure) -> bool {
 fn report<T>(run: &Run<T>) -> String {
     let Run { seed, fault_indices, outcome, trace, simulated, .. } = run;
     let plan = schedule(run);
-    let failure = outcome.as_ref().err().map(ToString::to_string).unwrap_or_default();
+    let failure = match outcome {
+        Err(Failure::NoProgress(limit)) if !run.permanent_faults.is_empty() => {
+            format!("workload did not finish within {limit:?} after the core had healed")
+        }
+        Err(failure) => failure.to_string(),
+        Ok(_) => String::new(),
+    };
+    let permanent = permanent_faults(run);
     let fault_indices: Vec<_> = fault_indices.iter().map(ToString::to_string).collect();
     format!(
         "last events of the run:\n{trace}\
-         seed {seed} fails after {:.3}s: {failure}\nfault plan after shrinking:\n{plan}\
+         seed {seed} fails after {:.3}s: {failure}\n{permanent}fault plan after shrinking:\n{plan}\
          to reproduce: MPCAL_SIMULATION_SEED={seed} MPCAL_SIMULATION_FAULTS={} {}",
         simulated.as_secs_f64(),
         fault_indices.join(","),
         test_command(),
     )
+}
+
+/// Formats the core and the permanent faults of a run. The text is empty if the run has no such fault.
+fn permanent_faults<T>(run: &Run<T>) -> String {
+    if run.permanent_faults.is_empty() {
+        return String::new();
+    }
+    let lines: Vec<_> =
+        run.permanent_faults.iter().map(|(at, fault)| format!("  {:>7.3}s  {fault}\n", at.as_secs_f64())).collect();
+    format!("core: {}\npermanent faults:\n{}", run.core.join(", "), lines.concat())
 }
 
 /// Formats the faults and upgrades of a run in chronological order, one per line.

@@ -25,6 +25,7 @@ use super::disk::{self, SimulatedDisk};
 use super::faults::ActiveFaults;
 use super::host::SimulatedHost;
 use super::network::Network;
+use super::permanent_faults::PermanentFaults;
 use super::targeted_faults::TargetedFaults;
 use super::trace::Trace;
 use super::{catch_panic, panic_message, Failure, Observe};
@@ -51,8 +52,8 @@ pub(super) struct Checks {
     pub(super) observers: Vec<Box<dyn Observe>>,
 }
 
-/// The delay before a node restarts after it has failed with a disk error.
-const RESTART_DELAY: Duration = Duration::from_secs(1);
+/// The delay before a node restarts after it has failed with a disk error, or has lost its disk.
+pub(super) const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// The maximum number of steps at one simulated instant; more steps fail the run. Steps take no simulated time, so
 /// without this limit an archetype that busy-waits would stop the clock forever.
@@ -97,6 +98,7 @@ struct WorldState {
     network: Network,
     sockets: Sockets,
     targeted_faults: Mutex<TargetedFaults>,
+    permanent_faults: Mutex<PermanentFaults>,
     checks: Mutex<Checks>,
     trace: Mutex<Trace>,
     failure: Mutex<Option<Failure>>,
@@ -153,6 +155,7 @@ impl World {
             network: Network::default(),
             sockets: Sockets::default(),
             targeted_faults: Mutex::new(TargetedFaults::new(seeds.fork())),
+            permanent_faults: Mutex::default(),
             checks: Mutex::new(checks),
             trace: Mutex::new(trace),
             failure: Mutex::default(),
@@ -160,14 +163,18 @@ impl World {
         }))
     }
 
-    /// Waits until the last fault has ended and every node is running.
+    /// Waits until the last temporary fault has ended and every node of the [core](Self::core) is running.
     pub async fn healed(&self) {
         let mut healed = pin!(self.0.healed.notified());
         // Register before checking the flag, so that no notification is missed.
         healed.as_mut().enable();
-        if !self.0.is_healed.load(Ordering::Relaxed) {
+        if !self.is_healed() {
             healed.await;
         }
+    }
+
+    pub(super) fn is_healed(&self) -> bool {
+        self.0.is_healed.load(Ordering::Relaxed)
     }
 
     /// Announces that all faults have ended, which wakes the tasks that wait in `healed`.
@@ -176,10 +183,12 @@ impl World {
     /// restarted.
     pub(super) async fn end_fault_phase(&self) {
         self.nodes().for_each(|node| self.disk(node).fail_next_flush(false));
-        while self.nodes().any(|node| self.active_faults(node).crashes > 0) {
+        while self.nodes().map(|node| self.active_faults(node)).any(|active| active.crashes > active.permanent_crashes)
+        {
             sleep(RESTART_DELAY).await;
         }
-        self.log("all faults have ended");
+        let is_whole = self.permanent_faults().injected.is_empty();
+        self.log(if is_whole { "all faults have ended" } else { "the core has healed" });
         self.0.is_healed.store(true, Ordering::Relaxed);
         self.0.healed.notify_waiters();
     }
@@ -225,6 +234,10 @@ impl World {
 
     pub(super) fn targeted_faults(&self) -> MutexGuard<'_, TargetedFaults> {
         self.0.targeted_faults.lock()
+    }
+
+    pub(super) fn permanent_faults(&self) -> MutexGuard<'_, PermanentFaults> {
+        self.0.permanent_faults.lock()
     }
 
     pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
