@@ -49,8 +49,8 @@ pub(crate) use self::clock::time_of_day;
 pub(crate) use self::clock::{after, sleep_until};
 pub use self::clock::{now, sleep, timeout, Sleep, TimedOut};
 pub use self::datagram::{DatagramSocket, Datagrams};
-pub(crate) use self::disk::{disk, read_to_string};
-pub use self::disk::{Access, Disk, DiskFile};
+pub(crate) use self::disk::read_to_string;
+pub use self::disk::{disk, Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
 pub(crate) use self::network::{log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
@@ -186,6 +186,12 @@ pub(crate) fn current() -> Option<Arc<dyn Host>> {
     CURRENT.with_borrow(Clone::clone)
 }
 
+/// Returns `true` if the current task runs on the operating system, and `false` within a custom [`Host`].
+#[must_use]
+pub fn is_os() -> bool {
+    current().is_none()
+}
+
 /// Calls `f` with the `Host` that provides the current task's clock, network and disk. This is the operating system,
 /// unless the task runs within a custom host such as a simulator.
 fn with<T>(f: impl FnOnce(&dyn Host) -> T) -> T {
@@ -262,7 +268,10 @@ pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortH
 }
 
 /// Runs blocking or long-running `work` in the background on the current host. See [`Host::run_apart`].
-pub(crate) fn run_apart(name: &str, work: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
+///
+/// # Errors
+/// Fails if the thread cannot be started.
+pub fn run_apart(name: &str, work: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
     let work = Box::pin(task(work));
     with(|host| host.run_apart(name, work))
 }
@@ -295,7 +304,8 @@ pub fn random_bytes<const N: usize>() -> io::Result<[u8; N]> {
 /// Returns a uniformly random duration in `range`, or `range.start` if the range is empty.
 ///
 /// This function is for timeouts. The choices of a model's `either` and `with` statements do not come from it.
-pub(crate) fn between(range: &Range<Duration>) -> Duration {
+#[must_use]
+pub fn between(range: &Range<Duration>) -> Duration {
     let width = range.end.saturating_sub(range.start);
     let share = unique().map_or(0.5, |random| random as f64 / (u64::MAX as f64 + 1.0));
     range.start + width.mul_f64(share)

@@ -10,6 +10,7 @@
 //! | Variables on several nodes | [`Replicated`] (Paxos), [`Replica`] (CRDTs) |
 //! | Channels within a process | [`input()`], [`output()`], [`link()`], [`seam()`], [`Client`] |
 //! | Network | [`Mailboxes`], [`FailureDetector`], and their address book, [`Peers`] |
+//! | Calls between nodes, outside the model | [`Rpc`] |
 //! | Time | [`Timer`], [`Ticker`] |
 //! | Adapters | [`Batched`], [`Each`], [`Family`], [`Nested`] |
 //! | Stubs | [`Dummy`], [`Placeholder`] |
@@ -44,6 +45,7 @@ pub(crate) use net::mailbox::DrainGoal;
 pub use net::mailbox::Tls;
 pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
 pub use net::peers::Peers;
+pub use net::rpc::{Responder, Rpc};
 pub use net::secret::{FrameKey, Secret};
 #[cfg(feature = "signatures")]
 pub(crate) use net::signed::Signers;

@@ -29,11 +29,21 @@ pub(crate) fn encode_bounded<T: Serialize + ?Sized>(value: &T, limit: usize) -> 
     let mut buffer = BUFFER.take();
     buffer.clear();
     let fits = postcard::serialize_with_flavor(value, BoundedSink { out: &mut buffer, limit }).is_ok();
-    let bytes = fits.then(|| buffer.as_slice().to_vec());
-    if buffer.capacity() <= MAX_RETAINED_CAPACITY {
-        BUFFER.set(buffer);
+    if buffer.capacity() > MAX_RETAINED_CAPACITY {
+        buffer.shrink_to_fit();
+        return fits.then_some(buffer);
     }
+    let bytes = fits.then(|| buffer.as_slice().to_vec());
+    BUFFER.set(buffer);
     bytes
+}
+
+/// Serializes a large value in two passes, so that the only allocation has the exact size.
+pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Option<Vec<u8>> {
+    let size = postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()?;
+    let mut bytes = Vec::with_capacity(size);
+    postcard::serialize_with_flavor(value, Sink(&mut bytes)).ok()?;
+    Some(bytes)
 }
 
 /// Appends the encoding of a value to `out`.

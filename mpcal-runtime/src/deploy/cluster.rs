@@ -100,8 +100,10 @@ pub struct ResourceSettings {
     pub concurrency: Option<u32>,
     /// The number of messages that a link holds for each sender, or of queued requests or replies. Default: 1,024.
     pub capacity: Option<usize>,
-    /// The maximum size of a link's messages in bytes. Default: that of [`Settings::mailboxes`].
+    /// The maximum size of a link's frames in bytes. Default: that of [`Settings::mailboxes`].
     pub max_frame: Option<usize>,
+    /// The maximum size in bytes of a link's messages that exceed a frame and so travel in chunks. Default: 0.
+    pub max_message: Option<usize>,
 }
 
 impl Default for Settings {

@@ -210,6 +210,7 @@ impl NodeCore {
             let peers = self.peers(variable, receivers);
             let mut builder = Mailboxes::builder(&config).listener(self.listener(variable)?).local(local).peers(&peers);
             builder = builder.model_name(self.model).accept_other_versions(self.cluster.settings.accept_other_versions);
+            builder = builder.max_message(settings.max_message.unwrap_or(0));
             if delivery == Delivery::Durable {
                 builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
             }

@@ -83,11 +83,11 @@ pub(super) type Placement = Vec<Option<usize>>;
 impl ResourceSettings {
     /// The names of all settings.
     pub(super) const ALL: &'static [&'static str] =
-        &["duration", "jitter", "drift_percent", "timeout", "concurrency", "capacity", "max_frame"];
+        &["duration", "jitter", "drift_percent", "timeout", "concurrency", "capacity", "max_frame", "max_message"];
 
     /// Returns the name of each setting that is given, and `true` if its value is in range.
     fn given(&self) -> impl Iterator<Item = (&'static str, bool)> {
-        let Self { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame } = self;
+        let Self { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame, max_message } = self;
         let validity = [
             duration.map(|time| !time.is_zero()),
             jitter.map(|_| true),
@@ -96,6 +96,7 @@ impl ResourceSettings {
             concurrency.map(|count| count > 0),
             capacity.map(|count| count > 0),
             max_frame.map(|size| size > 0),
+            max_message.map(|size| size > 0),
         ];
         Self::ALL.iter().zip(validity).filter_map(|(name, is_valid)| Some((*name, is_valid?)))
     }

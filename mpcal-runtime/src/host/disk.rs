@@ -107,7 +107,8 @@ pub trait Disk: Debug + Send + Sync {
 }
 
 /// Returns the current host's file system.
-pub(crate) fn disk() -> Arc<dyn Disk> {
+#[must_use]
+pub fn disk() -> Arc<dyn Disk> {
     with(|host| host.disk())
 }
 

@@ -26,6 +26,9 @@ use crate::measure::FlushHistogram;
 /// previous flush took at most this long.
 const MAX_INLINE_FLUSH: Duration = Duration::from_micros(500);
 
+/// The capacity in bytes above which a write buffer is freed after use, so that a burst does not hold memory forever.
+const RETAINED_CAPACITY: usize = 4 << 20;
+
 /// A log's storage and the batch of bytes being written. Only the thread that holds the `WalWriter` may write to the
 /// storage.
 pub(super) struct WalWriter {
@@ -156,7 +159,10 @@ impl WalInner {
 
     /// Ends a write by putting `writer` back into `self.writer`, where the next thread that writes can take it.
     /// `result` is the outcome of the write. If it is `Err`, the log is marked as failed first.
-    fn finish_write(&self, writer: WalWriter, result: io::Result<()>) {
+    fn finish_write(&self, mut writer: WalWriter, result: io::Result<()>) {
+        if writer.bytes.capacity() > RETAINED_CAPACITY {
+            writer.bytes = Vec::new();
+        }
         if let Err(error) = result {
             self.fail(&error);
         }

@@ -56,6 +56,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("hmac::", &["mpcal-runtime/src/resource/net/secret.rs", "mpcal-runtime/src/resource/net/secret/"]),
         ("hkdf::", &["mpcal-runtime/src/resource/net/secret.rs"]),
         ("ed25519_dalek::", &["mpcal-runtime/src/resource/net/signed.rs"]),
+        ("webpki::", &["mpcal-runtime/src/resource/net/mailbox/tls.rs"]),
         ("rustls::", &["mpcal-runtime/src/resource/net/mailbox/tls.rs"]),
         ("tracing_subscriber::", &["mpcal-runtime/src/logging.rs"]),
         ("foca::", &["mpcal-runtime/src/resource/net/failure_detector/swim.rs"]),

@@ -86,6 +86,7 @@ struct ResourceTable {
     concurrency: Option<u32>,
     capacity: Option<usize>,
     max_frame: Option<usize>,
+    max_message: Option<usize>,
 }
 
 fn error_at(source: &ConfigSource<'_>, span: Option<Range<usize>>, message: impl ToString) -> Error {
@@ -206,9 +207,26 @@ impl Document {
             return Err(error_at(source, span, message));
         }
         for (name, table) in &self.resources {
-            let ResourceTable { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame } = *table;
-            let resource =
-                ResourceSettings { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame };
+            let ResourceTable {
+                duration,
+                jitter,
+                drift_percent,
+                timeout,
+                concurrency,
+                capacity,
+                max_frame,
+                max_message,
+            } = *table;
+            let resource = ResourceSettings {
+                duration,
+                jitter,
+                drift_percent,
+                timeout,
+                concurrency,
+                capacity,
+                max_frame,
+                max_message,
+            };
             settings.resources.insert(name.get_ref().clone(), resource);
         }
         Ok(settings)

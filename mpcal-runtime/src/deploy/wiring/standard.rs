@@ -123,7 +123,7 @@ impl Usage {
     /// Records that the process uses a link, on which it receives at the indices `inboxes`.
     fn join_link(&self, plan: &mut Plan, inboxes: Vec<Value>) {
         let (channel, process) = (self.target.channel(), self.target.process);
-        self.configurable(plan, &["capacity", "max_frame"]);
+        self.configurable(plan, &["capacity", "max_frame", "max_message"]);
         plan.members.entry(channel).or_default().insert(process);
         for key in inboxes {
             plan.inboxes.entry(channel).or_default().entry(key.clone()).or_insert(process);

@@ -150,7 +150,7 @@ struct TlsFiles {
     authority: PathBuf,
     certificate: PathBuf,
     key: PathBuf,
-    name: String,
+    name: Option<String>,
 }
 
 /// A configuration file's path and text, for locating errors and resolving relative paths.
@@ -346,7 +346,10 @@ impl Settings {
                 let span = files.span();
                 let TlsFiles { authority, certificate, key, name } = files.into_inner();
                 let [authority, certificate, key] = [authority, certificate, key].map(|path| source.path(&path));
-                let tls = crate::resource::Tls::from_files(authority, certificate, key, &name);
+                let tls = match name {
+                    Some(name) => crate::resource::Tls::from_files(authority, certificate, key, &name),
+                    None => crate::resource::Tls::per_host(authority, certificate, key),
+                };
                 Some(tls.map_err(|e| source.error(Some(span), e.to_string()))?)
             }
         };

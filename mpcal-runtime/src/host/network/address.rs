@@ -73,6 +73,15 @@ impl Address {
         self.channel.as_deref()
     }
 
+    /// Returns the host name, or the IP address without brackets.
+    #[must_use]
+    pub fn host(&self) -> String {
+        match &self.target {
+            Target::Socket(socket) => socket.ip().to_string(),
+            Target::Name(name, _) => name.to_string(),
+        }
+    }
+
     /// Returns the port.
     #[must_use]
     pub fn port(&self) -> u16 {

@@ -53,6 +53,11 @@ impl Members {
         resolved.get(address).into_iter().flatten().any(|socket| socket.ip().to_canonical() == ip.to_canonical())
     }
 
+    /// Returns the addresses that have a host name.
+    pub(crate) fn names(&self) -> Vec<Address> {
+        self.resolved.lock().keys().filter(|address| is_name(address)).cloned().collect()
+    }
+
     /// Resolves one member's name. Returns `false` if that fails, in which case the member keeps its IP addresses.
     pub(crate) async fn refresh(&self, address: &Address) -> bool {
         let Ok(Ok(sockets)) = timeout(RESOLVE_TIMEOUT, address.resolve()).await else { return false };
@@ -66,7 +71,7 @@ impl Members {
     pub(crate) async fn keep_fresh(&self) {
         loop {
             self.stale.notified().await;
-            let names: Vec<Address> = self.resolved.lock().keys().filter(|a| is_name(a)).cloned().collect();
+            let names = self.names();
             join_all(names.iter().map(|name| self.refresh(name))).await;
             sleep(RESOLVE_INTERVAL).await;
         }

@@ -102,7 +102,7 @@ pub(super) async fn run<K: Data, C: Crdt>(
                 book = changed;
             }
             () = notify.notified() => {}
-            message = gossip.links.take(&gossip.me) => gossip.on_message(message),
+            message = gossip.links.receive(&gossip.me) => gossip.on_message(message),
             () = retry_timer => {}
             () = durable => {}
         }

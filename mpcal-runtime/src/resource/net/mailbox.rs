@@ -59,12 +59,18 @@
 //! frame is authenticated too, so a modified, replayed or reordered frame closes the connection. The secret does not
 //! encrypt messages; use TLS (feature `tls`) for that.
 //!
+//! # Large messages
+//!
+//! With [`MailboxesBuilder::max_message`], a message that does not fit in a frame travels in chunks, and holds up only
+//! the later messages to its own mailbox. With [`MailboxesBuilder::bulk`], it does not even hold up those.
+//!
 //! # Different message types
 //!
 //! If a peer has another version of the message type, each message is converted by the names of its fields and
 //! variants. A message that the peer's type cannot hold waits, with all later messages to that mailbox, until the peer
 //! is upgraded. With relaxed delivery, it is dropped instead.
 
+mod arrivals;
 mod builder;
 mod connection;
 mod endpoint;
@@ -74,6 +80,8 @@ mod incarnations;
 mod link;
 mod notify;
 mod outbox;
+mod payload;
+mod peer;
 pub(in crate::resource) mod persistence;
 mod routes;
 mod schema;
@@ -99,7 +107,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::outbox::DrainGoal;
-use self::routes::{Routes, Tasks};
+use self::routes::{RouteOptions, Routes, Tasks};
 use super::peers::Peers;
 use super::secret::Secret;
 use crate::base::error::{Abort, Error, StepResult};
@@ -167,6 +175,7 @@ pub struct MailboxConfig {
     ///
     /// Sending a message that exceeds the sender's or the receiver's limit is an error in the sending critical section.
     /// With relaxed delivery, an oversized message is instead dropped and logged when it is due to be sent.
+    /// [`MailboxesBuilder::max_message`] allows larger messages.
     pub max_frame: usize,
     /// The maximum number of authenticated inbound connections. Default: 1024.
     ///
@@ -256,6 +265,8 @@ struct MailboxesInner<K: Data, M: Message> {
     routes: Arc<Routes<K>>,
     address: Option<SocketAddr>,
     delivery: Delivery,
+    /// The test for messages that later ones may overtake.
+    is_bulk: Option<fn(&M) -> bool>,
     /// The listener and connection tasks, which are aborted when this field is dropped.
     _tasks: Arc<Tasks>,
 }
@@ -334,8 +345,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         sorted.extend(indices);
         let inboxes = sorted.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
         let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
-        let routes = Arc::new(Routes::new::<M>(Peers::new(), BTreeSet::new(), None));
-        Self::new(MailboxesInner { inboxes, routes, address: None, delivery, _tasks: Arc::default() })
+        let routes = Arc::new(Routes::new::<M>(Peers::new(), BTreeSet::new(), None, RouteOptions::default()));
+        Self::new(MailboxesInner { inboxes, routes, address: None, delivery, is_bulk: None, _tasks: Arc::default() })
     }
 
     fn new(inner: MailboxesInner<K, M>) -> Self {
@@ -381,6 +392,14 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         self.inner.routes.reach(goal).await;
     }
 
+    /// Queues a message for a mailbox on another node, from outside a critical section. The message does not wait for
+    /// the write-ahead log, is not logged, and is lost if the mailbox is not in the address book.
+    ///
+    /// Returns `false` if the message was dropped because it is too large or the outbox is full.
+    pub fn try_send(&self, index: &K, message: &M) -> bool {
+        self.post(index, message, &FlushBarrier::default())
+    }
+
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This
     /// method is for code that runs outside critical sections.
     ///
@@ -391,7 +410,10 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Waits for the next message in a local inbox, and never completes if `index` is not local. This method is for
     /// code that runs outside critical sections.
-    pub(crate) async fn take(&self, index: &K) -> M {
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn receive(&self, index: &K) -> M {
         match self.local_inbox(index) {
             Some(inbox) => inbox.take().await,
             None => std::future::pending().await,
@@ -445,7 +467,7 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
             };
         }
         let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
-        outbox.send(section.stage(&outbox), &value)
+        outbox.send(section.stage(&outbox), &value, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(&value)))
     }
 
     fn class(&self) -> Durability {

@@ -120,7 +120,7 @@ pub(super) async fn run<K: Data>(
         let message = tokio::select! {
             biased;
             () = next => loopback.pop_front().map(|(message, _)| message),
-            message = links.take(&me) => Some(message),
+            message = links.receive(&me) => Some(message),
             () = work.notified() => None,
             () = sleep_until(due) => None,
         };

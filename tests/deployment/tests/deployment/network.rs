@@ -1,6 +1,8 @@
-//! Real networks: host names, changing peers, channels, TLS certificates, logging and file permissions.
+//! Real networks: host names, changing peers, channels, calls, large messages, TLS certificates, logging and file permissions.
 
+mod calls;
 mod channels;
+mod large;
 mod local;
 mod names;
 mod peers;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::marker::PhantomData;
 use std::sync::atomic::AtomicUsize;
 use std::sync::Arc;
 
@@ -12,10 +11,10 @@ use tokio::task::JoinSet;
 use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
 use super::persistence::MailboxWal;
-use super::routes::Routes;
+use super::routes::{RouteOptions, Routes};
 use super::versions::{UpgradeOptions, Versions};
 use super::{wire, Delivery, MailboxConfig, Mailboxes, MailboxesInner, Message};
-use crate::host::{self, Listener};
+use crate::host::{self, Channels, Listener};
 use crate::measure;
 use crate::resource::local::queue::Queue;
 use crate::resource::net::peers::Peers;
@@ -31,7 +30,8 @@ pub struct MailboxesBuilder<K, M> {
     peers: Peers<K>,
     log: Option<MailboxWal>,
     upgrades: UpgradeOptions,
-    _messages: PhantomData<fn(M)>,
+    routes: RouteOptions,
+    is_bulk: Option<fn(&M) -> bool>,
 }
 
 impl<K: Data, M: Message> MailboxesBuilder<K, M> {
@@ -44,7 +44,8 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             peers,
             log: None,
             upgrades: UpgradeOptions::default(),
-            _messages: PhantomData,
+            routes: RouteOptions::default(),
+            is_bulk: None,
         }
     }
 
@@ -57,6 +58,43 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
 
     pub(crate) fn optional_listener(mut self, listener: Option<impl Into<Listener>>) -> Self {
         self.listener = listener.map(Into::into);
+        self
+    }
+
+    /// Listens on the channel `name` of `port`, and reaches every peer on the channel of that name at its address.
+    ///
+    /// Several sets of mailboxes, each with its own message type, can thus share one port and one address book.
+    pub fn channel(mut self, port: &Channels, name: &str) -> Self {
+        self.routes.channel = Some(name.to_owned());
+        self.listener(port.listener(name))
+    }
+
+    /// Allows messages of up to `bytes` bytes, even if they exceed [`MailboxConfig::max_frame`]. Both nodes must allow
+    /// a message's size.
+    ///
+    /// A message that does not fit in a frame is sent in chunks, which take turns with the messages to other mailboxes.
+    /// Each node holds one serialized copy. If the connection breaks, the message starts again from its first chunk or,
+    /// with relaxed delivery, is lost. A node of wire version 5 accepts no chunks.
+    pub fn max_message(mut self, bytes: usize) -> Self {
+        self.routes.limits.max_message = bytes;
+        self
+    }
+
+    /// Lets later messages overtake each message for which `is_bulk` returns `true`, such as a snapshot that would
+    /// otherwise hold up heartbeats. This needs relaxed delivery, and [`max_message`](Self::max_message) on the
+    /// receiver.
+    ///
+    /// While one bulk message is under way to a mailbox, further ones to that mailbox are dropped without being
+    /// serialized. The model's mapping macro must allow both the reordering and the loss.
+    pub fn bulk(mut self, is_bulk: fn(&M) -> bool) -> Self {
+        self.is_bulk = Some(is_bulk);
+        self
+    }
+
+    /// Treats an outbox as full while its serialized messages exceed `bytes` bytes. By default, only
+    /// [`MailboxConfig::outbox_capacity`] limits an outbox.
+    pub fn max_queued_bytes(mut self, bytes: usize) -> Self {
+        self.routes.limits.max_queued = Some(bytes);
         self
     }
 
@@ -112,19 +150,28 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     ///
     /// # Errors
     /// Fails if the listener's address cannot be read, if there are too many local mailboxes to fit in the handshake,
-    /// if delivery is durable and there is no log, or if the log holds other data under the mailboxes' names.
+    /// if delivery is durable and there is no log, if the log holds other data under the mailboxes' names, or if there
+    /// are bulk messages and delivery is not relaxed.
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
     pub fn open(self) -> io::Result<Mailboxes<K, M>> {
-        let Self { config, listener, local, peers, log, upgrades, .. } = self;
+        let Self { config, listener, local, peers, log, upgrades, routes: options, is_bulk } = self;
         let delivery = config.delivery;
         if delivery == Delivery::Durable && log.is_none() {
             let message = "durable mailboxes need a log: open them with `Mailboxes::durable`";
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
+        if is_bulk.is_some() && delivery.is_reliable() {
+            let message = format!("bulk messages may be dropped, but delivery is {delivery}: use relaxed delivery");
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
+        }
+        let mut versions = Versions::new::<K, M>(&config, upgrades);
+        if options.limits.max_message > 0 {
+            versions.own.max_message = options.limits.max_message.max(config.max_frame) as u64;
+        }
         let book = peers.to_map();
-        let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log));
+        let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log, options));
         routes.open_outboxes(&book, &config)?;
         let inbox = |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
         let inboxes: Vec<(K, Arc<Queue<M>>)> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
@@ -140,7 +187,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             message_count: Arc::default(),
             accepted: AtomicUsize::new(0),
             warnings: host::Warnings::default(),
-            versions: Versions::new::<K, M>(&config, upgrades),
+            versions,
             config,
         });
         endpoint.check_size()?;
@@ -153,7 +200,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         }
         let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
         tasks.lock().spawn(host::boxed_task(follow));
-        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, delivery, _tasks: tasks }))
+        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, delivery, is_bulk, _tasks: tasks }))
     }
 }
 

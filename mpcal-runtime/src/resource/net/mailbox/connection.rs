@@ -7,7 +7,6 @@
 use std::future::{poll_fn, Future};
 use std::io;
 use std::pin::Pin;
-use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -18,10 +17,12 @@ use tokio::io::AsyncWrite;
 use tokio::sync::OwnedMutexGuard;
 use tokio_util::codec::{FramedRead, LengthDelimitedCodec};
 
+use super::arrivals::{unserved, Arrivals, Destination};
 use super::endpoint::Endpoint;
 use super::handshake::Handshake;
-use super::inbox::{Envelope, SUPERSEDED};
-use super::outbox::{Outbox, Peer, SendStatus};
+use super::inbox::SUPERSEDED;
+use super::outbox::{Outbox, SendStatus, Target};
+use super::peer::Peer;
 use super::schema::Translator;
 use super::session::ReceiverSession;
 use super::transport::{Reader, Writer};
@@ -44,6 +45,9 @@ const ACK_DELAY: Duration = Duration::from_millis(5);
 
 /// The number of bytes of outgoing frames to batch into one write.
 const WRITE_BATCH: usize = 1 << 16;
+
+/// The maximum number of batches to write before reading again and yielding to other tasks.
+const BATCHES_PER_POLL: usize = 16;
 
 /// The size of the read buffer in bytes while traffic is heavy.
 const LARGE_READ: usize = 1 << 16;
@@ -70,8 +74,8 @@ pub(super) struct Connection<'n> {
     writer: Writer,
     /// Encoded frames that have not been written to the socket yet.
     out: BytesMut,
-    /// The id under which the inboxes keep the peer's messages in order.
-    sender: u64,
+    /// The path to the local inboxes, or `None` if the peer sends no messages over this connection.
+    arrivals: Option<Arrivals<'n>>,
     /// The receiving half, or `None` if the peer sends no messages over this connection.
     incoming: Option<ReceiveHalf>,
     /// The sending half, or `None` if this node sends no messages over this connection.
@@ -188,10 +192,15 @@ impl<'n> Connection<'n> {
         endpoint.wait_until_durable().await;
         let points: Vec<ResumePoint> = session.sources.iter().map(|source| source.resume_point()).collect();
         let window = endpoint.config.inbox_capacity.min(remote.outbox_capacity as usize) as u64;
+        let arrivals = number.map(|connection| {
+            Arrivals::new(Destination { endpoint, session: session.clone(), connection, sender: remote.sender() })
+        });
         let incoming = number.map(|number| ReceiveHalf::new(session, number, window, &points));
         let theirs = handshake.resume(points).await?;
         let outgoing = match send_guard {
-            Some((peer, send_guard)) => Some(SendHalf::resume(peer, send_guard, remote, &theirs, translator)?),
+            Some((peer, send_guard)) => {
+                Some(SendHalf::resume(peer, send_guard, remote, handshake.max_message(), &theirs, translator)?)
+            }
             None => None,
         };
         let mut reader = handshake.reader;
@@ -201,7 +210,7 @@ impl<'n> Connection<'n> {
             reader,
             writer: handshake.writer,
             out: BytesMut::new(),
-            sender: remote.sender(),
+            arrivals,
             incoming,
             outgoing,
             heartbeat_timer: sleep(endpoint.config.heartbeat),
@@ -240,7 +249,10 @@ impl<'n> Connection<'n> {
             outgoing.peer.notify.register(cx);
         }
         self.read(cx)?;
-        loop {
+        if let Some(arrivals) = &mut self.arrivals {
+            arrivals.poll(cx)?;
+        }
+        for _ in 0..BATCHES_PER_POLL {
             let mut more = false;
             if let Some(outgoing) = &mut self.outgoing {
                 more = outgoing.write_frames(&mut self.out, cx);
@@ -249,9 +261,10 @@ impl<'n> Connection<'n> {
                 incoming.acknowledge(&mut self.out, cx);
             }
             if !self.write(cx)? || !more {
-                break;
+                return self.poll_heartbeat(cx);
             }
         }
+        cx.waker().wake_by_ref();
         self.poll_heartbeat(cx)
     }
 
@@ -315,7 +328,10 @@ impl<'n> Connection<'n> {
     fn handle(&mut self, frame: &[u8]) -> io::Result<()> {
         self.received = true;
         match wire::read(frame) {
-            Some(Frame::Message { to, sequence, payload, .. }) => self.on_message(to, sequence, payload),
+            Some(Frame::Message { to, sequence, payload, .. }) => self.arrivals(to)?.on_message(to, sequence, payload),
+            Some(Frame::Chunk { to, sequence, offset, total, content }) => {
+                self.arrivals(to)?.on_chunk(to, sequence, offset, total, content)
+            }
             Some(Frame::Ack { mailbox, sequence }) => match &mut self.outgoing {
                 Some(outgoing) => outgoing.on_ack(mailbox, sequence),
                 None => Err(violation(format!(
@@ -327,21 +343,9 @@ impl<'n> Connection<'n> {
         }
     }
 
-    /// Decodes a received message and appends it to an inbox. `to` is an index into the list of local inboxes.
-    fn on_message(&mut self, to: u32, sequence: u64, payload: &[u8]) -> io::Result<()> {
-        let position = to as usize;
-        let (Some((_, inbox)), Some(incoming)) = (self.endpoint.inboxes.get(position), &self.incoming) else {
-            return Err(violation(format!("peer sent a message to inbox #{to}, which this connection does not serve")));
-        };
-        let config = &self.endpoint.config;
-        if config.delivery.is_reliable() && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
-            return Err(violation(format!(
-                "the inboxes are full with {} messages: consume messages faster or raise `max_messages`",
-                config.max_messages
-            )));
-        }
-        let (session, connection, sender) = (&*incoming.session, incoming.number, self.sender);
-        inbox.accept(payload, &Envelope { config, session, connection, sender, position, sequence })
+    /// Returns the path to the local inboxes, for a message to the one at index `to`.
+    fn arrivals(&mut self, to: u32) -> io::Result<&mut Arrivals<'n>> {
+        self.arrivals.as_mut().ok_or_else(|| unserved(to))
     }
 
     /// Writes the buffered frames. Returns `true` if all of them were written and flushed without blocking.
@@ -445,6 +449,7 @@ impl SendHalf {
         peer: Arc<Peer>,
         send_guard: OwnedMutexGuard<()>,
         remote: &PeerInfo,
+        max_message: usize,
         points: &[ResumePoint],
         translator: Option<Translator>,
     ) -> io::Result<Self> {
@@ -462,7 +467,7 @@ impl SendHalf {
                 Some(remote_position) => {
                     let refused = |reason| io::Error::new(io::ErrorKind::ConnectionRefused, reason);
                     outbox.check(points[remote_position]).map_err(refused)?;
-                    outbox.resume(points[remote_position], remote.max_frame as usize);
+                    outbox.resume(points[remote_position], remote.max_frame as usize, max_message);
                 }
                 None => {
                     tracing::warn!(
@@ -483,23 +488,22 @@ impl SendHalf {
     /// Appends frames for queued messages to `out`. Returns `true` if more messages are ready than fit in one batch.
     fn write_frames(&mut self, out: &mut BytesMut, cx: &mut Context<'_>) -> bool {
         self.peer.notify.take_ready(&mut self.positions);
-        let (mut more, mut blocked) = (false, None);
+        let (mut more, mut blocked, had_room) = (false, None, out.len() < WRITE_BATCH);
         let Self { peer, remote_positions, window, translator, .. } = self;
         self.positions.retain(|position| {
             let Some(remote_position) = remote_positions[*position as usize] else { return false };
-            match peer.outboxes[*position as usize].1.write_frames(
-                remote_position,
-                *window,
-                WRITE_BATCH,
-                translator.as_ref(),
-                out,
-            ) {
+            let target = Target { to: remote_position, window: *window, translator: translator.as_ref() };
+            match peer.outboxes[*position as usize].1.write_frames(&target, WRITE_BATCH, out) {
                 SendStatus::Idle => return false,
                 SendStatus::More => more = true,
                 SendStatus::AwaitingFlush(marks) => blocked = Some(marks),
             }
             true
         });
+        if more && had_room {
+            // The outboxes take turns at going first, so that a busy one cannot fill every batch.
+            self.positions.rotate_left(1);
+        }
         poll_flush(&mut self.flush, blocked, cx);
         more
     }

@@ -105,7 +105,7 @@ impl Endpoint {
         let traffic = Arc::new(Traffic::default());
         let served = async {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
-                let halves = transport::secure(stream, ConnectionRole::Connects, &self.config).await?;
+                let halves = transport::connect(stream, &peer.address, &self.config).await?;
                 let (reader, writer) = traffic.observe(halves);
                 let (role, channel) = (ConnectionRole::Connects, peer.address.channel_name());
                 let mut handshake =
@@ -232,7 +232,7 @@ impl Endpoint {
     ) -> io::Result<()> {
         let (limit, start, traffic) = (self.config.handshake_timeout, host::now(), Arc::new(Traffic::default()));
         let authenticated = timeout(limit, async {
-            let halves = transport::secure(stream, ConnectionRole::Accepts, &self.config).await?;
+            let halves = transport::accept(stream, from.ip(), &self.members, &self.config).await?;
             let (reader, writer) = traffic.observe(halves);
             let mut handshake =
                 Handshake::begin(reader, writer, ConnectionRole::Accepts, channel, &self.config, &self.versions)

@@ -234,6 +234,11 @@ impl<'c> Handshake<'c> {
         }
     }
 
+    /// Returns the size in bytes of the largest message that the peer accepts in chunks, or 0 if it accepts no chunks.
+    pub(super) fn max_message(&self) -> usize {
+        self.received_info.as_ref().map_or(0, |(_, peer)| usize::try_from(peer.max_message).unwrap_or(usize::MAX))
+    }
+
     /// Logs a warning if the connection with `peer` uses wire version 5.
     pub(super) fn warn_if_outdated(&self, peer: &dyn std::fmt::Display) {
         if self.version == wire::VERSION_5 {

@@ -3,6 +3,7 @@
 //! This is the only part of receiving that depends on the message type. The rest sees an inbox as a trait object, and is
 //! therefore compiled once instead of once for each model.
 
+use std::any::Any;
 use std::io;
 
 use super::session::{Arrival, ReceiverSession};
@@ -18,8 +19,20 @@ pub(super) trait Inbox: Send + Sync {
     /// Returns the sequence number of the last message from `sender` that a durable inbox has consumed.
     fn watermark(&self, sender: u64) -> u64;
 
-    /// Decodes `payload` and appends the message, unless it is a duplicate.
-    fn accept(&self, payload: &[u8], envelope: &Envelope<'_>) -> io::Result<()>;
+    /// Decodes a message for a later call of [`accept`](Self::accept).
+    fn decode(&self, payload: &[u8]) -> io::Result<Decoded>;
+
+    /// Appends a message, unless it is a duplicate.
+    fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()>;
+}
+
+/// A message of an inbox's type.
+pub(super) type Decoded = Box<dyn Any + Send>;
+
+/// An arriving message.
+pub(super) enum Content<'f> {
+    Encoded(&'f [u8]),
+    Decoded(Decoded),
 }
 
 /// The origin and the sequence number of an arriving message.
@@ -32,7 +45,8 @@ pub(super) struct Envelope<'c> {
     pub(super) sender: u64,
     /// The index of the inbox in the node's list of inboxes.
     pub(super) position: usize,
-    pub(super) sequence: u64,
+    /// The sequence number, or `None` for a bulk message, which is never retransmitted.
+    pub(super) sequence: Option<u64>,
 }
 
 impl<M: Message> Inbox for Queue<M> {
@@ -40,17 +54,25 @@ impl<M: Message> Inbox for Queue<M> {
         self.last_of(sender)
     }
 
-    fn accept(&self, payload: &[u8], envelope: &Envelope<'_>) -> io::Result<()> {
+    fn decode(&self, payload: &[u8]) -> io::Result<Decoded> {
+        Ok(Box::new(decode::<M>(payload)?))
+    }
+
+    fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {
         let Envelope { config, session, connection, sender, position, sequence } = *envelope;
-        let message: M = wire::decode(payload).ok_or_else(|| undecodable(std::any::type_name::<M>()))?;
+        let message: M = match content {
+            Content::Encoded(payload) => decode(payload)?,
+            Content::Decoded(message) => *message.downcast().expect("an inbox decodes its own type"),
+        };
         let source = &session.sources[position];
-        if !config.delivery.is_reliable() {
+        let Some(sequence) = sequence.filter(|_| config.delivery.is_reliable()) else {
             // With relaxed delivery, a full inbox drops the message.
             session.if_current(connection, |_| {
-                source.arrive_relaxed(sequence) && self.try_push_from(message, sender).is_ok()
+                sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
+                    && self.try_push_from(message, sender).is_ok()
             });
             return Ok(());
-        }
+        };
         let arrival = session.if_current(connection, |_| {
             let arrival = source.arrive(sequence, config.inbox_capacity.max(1) as u64);
             if arrival == Arrival::Next {
@@ -60,6 +82,10 @@ impl<M: Message> Inbox for Queue<M> {
         });
         check(arrival, sequence)
     }
+}
+
+fn decode<M: Message>(payload: &[u8]) -> io::Result<M> {
+    wire::decode(payload).ok_or_else(|| undecodable(std::any::type_name::<M>()))
 }
 
 fn undecodable(expected: &str) -> io::Error {

@@ -14,7 +14,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::Notify;
 
-use super::outbox::Peer;
+use super::peer::Peer;
 use super::transport::{Reader, Writer};
 use crate::host::{sleep, Members, RESOLVE_INTERVAL};
 use crate::resource::local::waiters::Waiters;

@@ -1,58 +1,28 @@
-//! The sending side of mailboxes: a queue of outgoing messages for each remote mailbox, grouped by peer.
+//! The sending side of mailboxes: a queue of outgoing messages for each remote mailbox.
 //!
 //! An [`Outbox`] numbers its messages and sends them within the receiver's sliding window. Unless delivery is relaxed,
 //! the outbox keeps each message for retransmission until it is acknowledged.
+
+mod sending;
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use parking_lot::Mutex;
 
+pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
+use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
 use super::persistence::{MailboxStore, RecoveredMailbox, Watermarks, LOCAL_SENDER};
-use super::schema::Translator;
-use super::wire::{self, Frame};
+use super::wire;
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
-use crate::host::{log_warning, run_apart, Address};
 use crate::measure::{self, Gauge};
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
-
-/// The sending side's state for one remote node: its address, and an outbox for each mailbox that the node hosts. At
-/// most one connection at a time sends the messages in these outboxes.
-pub(super) struct Peer {
-    pub(super) address: Address,
-    /// One outbox for each mailbox that the peer hosts. Each is paired with the mailbox's serialized index, the `i` in
-    /// a model's `network[i]`.
-    pub(super) outboxes: Vec<(Vec<u8>, Arc<Outbox>)>,
-    pub(super) notify: Arc<MailboxNotify>,
-    /// The lock that lets only one connection at a time send messages to this peer. The sending connection holds it.
-    pub(super) send_lock: Arc<tokio::sync::Mutex<()>>,
-}
-
-impl Peer {
-    pub(super) fn has_messages(&self) -> bool {
-        self.outboxes.iter().any(|(_, outbox)| !outbox.is_empty())
-    }
-
-    /// Returns a counter that grows whenever messages get through to this peer. The reconnect loop uses it to decide
-    /// whether to reset its backoff.
-    ///
-    /// The counter is the number of acknowledged messages. Relaxed delivery has no acknowledgements, so there it is the
-    /// number of sent messages.
-    pub(super) fn progress(&self) -> u64 {
-        self.outboxes.iter().map(|(_, outbox)| outbox.queue.lock().completed).sum()
-    }
-
-    /// Notifies every outbox that the connection broke or could not be established.
-    pub(super) fn connection_lost(&self) {
-        self.outboxes.iter().for_each(|(_, outbox)| outbox.connection_lost());
-    }
-}
 
 /// The state of an outbox that a stopping node waits for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -70,6 +40,7 @@ pub(super) struct Outbox {
     capacity: usize,
     /// This node's maximum frame size in bytes.
     max_frame: usize,
+    limits: ByteLimits,
     /// The size in bytes of the largest message that this outbox can send. It must satisfy the limits of both this node
     /// and the receiving node. The receiving node reports its limit when a connection is established.
     max_message: AtomicUsize,
@@ -108,33 +79,15 @@ struct SendQueue {
     /// `true` if the type of the connected receiver could not hold a message. Unless delivery is relaxed, that message
     /// and all later ones wait for a new connection.
     has_untranslatable: bool,
+    /// The size in bytes of the largest message that fits in one frame of the current connection.
+    max_payload: usize,
+    /// `true` if the connected receiver accepts messages in chunks.
+    accepts_chunks: bool,
+    /// The progress of the message `next`, if it is being sent in chunks.
+    transfer: Option<Transfer>,
+    /// The bulk message that has left `messages` and is not completely sent yet.
+    bulk: Option<BulkStage>,
 }
-
-/// The content of a message in an outbox: its serialized bytes, or a placeholder if it has not been serialized.
-enum Payload {
-    Ready(Bytes),
-    /// A large message that has not been serialized yet, as a closure that serializes it.
-    ///
-    /// The closure runs when the message is due to be sent, so that the critical section does not wait for it.
-    Large(Box<dyn FnOnce() -> Option<Vec<u8>> + Send>),
-    /// A placeholder for a large message while a background thread serializes it.
-    Encoding,
-    /// A placeholder for a large message whose serialization failed, so that it cannot be sent.
-    Unsendable,
-}
-
-impl Payload {
-    fn ready(&self) -> Option<&Bytes> {
-        match self {
-            Self::Ready(bytes) => Some(bytes),
-            _ => None,
-        }
-    }
-}
-
-/// The size in bytes above which a message is encoded in the background if delivery is relaxed. A message of this size
-/// takes about 1 ms to encode.
-const LARGE: usize = 1 << 20;
 
 /// The messages that a running critical section has sent to one remote mailbox. They enter the outbox only when the
 /// section commits.
@@ -145,32 +98,12 @@ pub(super) struct OutboxStaging {
     committed: bool,
 }
 
-/// The result of asking an outbox to write its messages to a connection's output buffer. It tells the connection why
-/// the outbox stopped writing.
-pub(super) enum SendStatus {
-    /// The outbox cannot send more for now. Either no message is ready, or flow control requires it to wait for the
-    /// receiver's acknowledgements.
-    Idle,
-    /// The output buffer is full, and more messages are ready.
-    More,
-    /// The next message depends on write-ahead log records that are not on disk yet. The barrier identifies those
-    /// records.
-    AwaitingFlush(FlushBarrier),
-}
-
 impl Outbox {
-    /// Creates an outbox that keeps its messages in memory only. `position` is its index in the peer's list of
-    /// outboxes.
-    pub(super) fn new(config: &MailboxConfig, notify: &Arc<MailboxNotify>, position: u32, name: String) -> Self {
-        Self::with_store(config, notify, position, name, None, RecoveredMailbox::default())
-    }
-
     /// Creates an outbox that is durable if `store` is `Some`, and that starts with the messages recovered from the
     /// log.
-    pub(super) fn with_store(
+    pub(super) fn new(
         config: &MailboxConfig,
-        notify: &Arc<MailboxNotify>,
-        position: u32,
+        limits: ByteLimits,
         name: String,
         store: Option<MailboxStore>,
         recovered: RecoveredMailbox,
@@ -189,14 +122,20 @@ impl Outbox {
                 completed: 0,
                 oversized: None,
                 has_untranslatable: false,
+                max_payload: 0,
+                accepts_chunks: false,
+                transfer: None,
+                bulk: None,
             }),
             capacity: config.outbox_capacity.max(1),
             max_frame: config.max_frame,
-            max_message: AtomicUsize::new(config.max_frame.saturating_sub(wire::OVERHEAD)),
+            limits,
+            max_message: AtomicUsize::new(config.max_frame.saturating_sub(wire::OVERHEAD).max(limits.max_message)),
             length: measure::outbox(name.clone()),
             name,
             delivery: config.delivery,
-            notify: Mutex::new((notify.clone(), position)),
+            // `attach` replaces this notifier with that of the mailbox's node.
+            notify: Mutex::new((Arc::new(MailboxNotify::new(1)), 0)),
             has_connected: AtomicBool::new(false),
             empty: Waiters::default(),
             store,
@@ -206,16 +145,21 @@ impl Outbox {
     /// Buffers `message` in `staged`, to be queued for sending when the critical section commits.
     ///
     /// If the outbox is full, the section blocks. With relaxed (at-most-once) delivery, the message is dropped instead.
-    pub(super) fn send<M: Message>(&self, staged: &mut OutboxStaging, message: &M) -> StepResult<()> {
-        let (length, oversized) = {
+    pub(super) fn send<M: Message>(&self, staged: &mut OutboxStaging, message: &M, is_bulk: bool) -> StepResult<()> {
+        let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
-            (queue.messages.len(), queue.oversized)
+            let queued = || queue.messages.iter().map(|(payload, _)| payload.size()).sum::<usize>();
+            (queue.messages.len(), queue.oversized, self.limits.max_queued.is_some_and(|most| queued() > most))
         };
         if let Some(size) = oversized {
             return Err(self.too_large(size));
         }
-        if length + staged.messages.len() >= self.capacity {
+        if length + staged.messages.len() >= self.capacity || is_heavy {
             return if self.delivery.is_reliable() { Err(Abort::Retry) } else { Ok(()) };
+        }
+        if is_bulk {
+            staged.messages.push(Payload::Bulk(encoder(message)));
+            return Ok(());
         }
         let most = self.max_message.load(Ordering::Relaxed);
         let is_reliable = self.delivery.is_reliable();
@@ -229,10 +173,7 @@ impl Outbox {
                 let text = format!("cannot encode a message to mailbox {}: check its `Serialize` impl", self.name);
                 return Err(Error::Resource(text).into());
             }
-            None => {
-                let message = message.clone();
-                Payload::Large(Box::new(move || wire::encode_bounded(&message, usize::MAX)))
-            }
+            None => Payload::Large(encoder(message)),
         });
         Ok(())
     }
@@ -241,7 +182,7 @@ impl Outbox {
         let (name, most) = (&self.name, self.max_message.load(Ordering::Relaxed));
         let message = format!(
             "a message of {size} bytes to mailbox {name} is too large, at most {most} bytes are allowed: raise \
-             `max_frame` on both nodes"
+             `max_frame` on both nodes, or `max_message`"
         );
         Error::Resource(message).into()
     }
@@ -294,122 +235,24 @@ impl Outbox {
     /// Prepares the outbox to send over a new connection, starting with the first message that the receiver lacks.
     ///
     /// `known` is the receiver's report of the last messages that it has received and consumed. `max_frame` is the
-    /// receiver's maximum frame size in bytes.
-    pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize) {
-        let most = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
-        self.max_message.store(most, Ordering::Relaxed);
+    /// receiver's maximum frame size in bytes, and `max_message` is its limit on a message in chunks, or 0.
+    pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize, max_message: usize) {
+        let max_payload = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
+        self.max_message.store(max_payload.max(max_message.min(self.limits.max_message)), Ordering::Relaxed);
         self.has_connected.store(true, Ordering::SeqCst);
         self.empty.wake();
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));
         let mut queue = self.queue.lock();
-        (queue.oversized, queue.has_untranslatable) = (None, false);
+        (queue.oversized, queue.has_untranslatable, queue.transfer) = (None, false, None);
+        (queue.max_payload, queue.accepts_chunks) = (max_payload, max_message > 0);
         let end = queue.first + queue.messages.len() as u64;
         queue.next = known.arrived.saturating_add(1).clamp(queue.first, end);
     }
 
-    /// Appends frames for the next messages to `out`, until `out` holds at least `limit` bytes.
-    ///
-    /// `to` is the index of the destination in the receiver's list of inboxes. At most `window` messages may be sent
-    /// but unacknowledged. `translator` converts the messages if the receiver has another message type.
-    pub(super) fn write_frames(
-        self: &Arc<Self>,
-        to: u32,
-        window: u64,
-        limit: usize,
-        translator: Option<&Translator>,
-        out: &mut BytesMut,
-    ) -> SendStatus {
-        let mut queue = self.queue.lock();
-        let queue = &mut *queue;
-        loop {
-            let at = (queue.next - queue.first) as usize;
-            let full = self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
-            let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else { return SendStatus::Idle };
-            marks.prune();
-            if !marks.is_empty() {
-                return SendStatus::AwaitingFlush(marks.clone());
-            }
-            if out.len() >= limit {
-                return SendStatus::More;
-            }
-            if self.is_encoding(queue.next, payload) {
-                return SendStatus::Idle;
-            }
-            let most = self.max_message.load(Ordering::Relaxed);
-            match payload.ready() {
-                Some(payload) if payload.len() <= most => {
-                    match translator.map(|translator| translator.translate(payload, most)).transpose() {
-                        Ok(translated) => {
-                            let payload = translated.as_deref().unwrap_or(payload);
-                            wire::put(out, &Frame::Message { to, sequence: queue.next, extension: &[], payload });
-                        }
-                        Err(reason) => {
-                            if !std::mem::replace(&mut queue.has_untranslatable, true) {
-                                self.warn_untranslatable(&reason);
-                            }
-                            if self.delivery.is_reliable() {
-                                return SendStatus::Idle;
-                            }
-                        }
-                    }
-                }
-                Some(payload) if self.delivery.is_reliable() => {
-                    queue.oversized = Some(payload.len());
-                    return SendStatus::Idle;
-                }
-                // With relaxed delivery, a message that cannot be sent is dropped.
-                payload => {
-                    let (mailbox, size) = (&self.name, payload.map(Bytes::len));
-                    tracing::error!(
-                        mailbox,
-                        size,
-                        most,
-                        "dropped a message that is too large or cannot be encoded: raise `max_frame` on both nodes"
-                    );
-                }
-            }
-            queue.next += 1;
-            if self.delivery == Delivery::Relaxed {
-                queue.messages.pop_front();
-                queue.first += 1;
-                queue.completed += 1;
-                self.record_length(queue.messages.len());
-            }
-        }
-    }
-
-    fn warn_untranslatable(&self, reason: &str) {
-        let (name, fate) = (&self.name, if self.delivery.is_reliable() { "wait" } else { "of a new kind are dropped" });
-        log_warning(&format!(
-            "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"
-        ));
-    }
-
-    /// Returns `true` if a queued message cannot be sent yet because it is being serialized in the background.
-    ///
-    /// If `payload` is a large message whose serialization has not begun, this call starts it. The connection's task is
-    /// woken when the serialization ends.
-    fn is_encoding(self: &Arc<Self>, sequence: u64, payload: &mut Payload) -> bool {
-        let encode = match std::mem::replace(payload, Payload::Encoding) {
-            Payload::Large(encode) => encode,
-            other => {
-                *payload = other;
-                return matches!(payload, Payload::Encoding);
-            }
-        };
-        let outbox = self.clone();
-        let spawned = run_apart("mpcal-message", async move {
-            let encoded = encode().map_or(Payload::Unsendable, |bytes| Payload::Ready(bytes.into()));
-            let mut queue = outbox.queue.lock();
-            let at = sequence.checked_sub(queue.first).and_then(|at| usize::try_from(at).ok());
-            if let Some((payload, _)) = at.and_then(|at| queue.messages.get_mut(at)) {
-                *payload = encoded;
-            }
-            drop(queue);
-            outbox.mark_ready();
-        });
-        spawned.is_ok()
+    /// Returns the number of messages that were acknowledged or, with relaxed delivery, sent.
+    pub(super) fn completed(&self) -> u64 {
+        self.queue.lock().completed
     }
 
     /// Returns `true` if the message with this sequence number has been sent.
@@ -450,8 +293,9 @@ impl Outbox {
         notify.mark_ready(*position);
     }
 
-    fn is_empty(&self) -> bool {
-        self.queue.lock().messages.is_empty()
+    pub(super) fn is_empty(&self) -> bool {
+        let queue = self.queue.lock();
+        queue.messages.is_empty() && queue.bulk.is_none()
     }
 
     /// Updates the length gauge after messages were removed, and wakes the tasks that wait for an empty outbox.
@@ -468,7 +312,7 @@ impl Outbox {
             let mut queue = self.queue.lock();
             queue.first += queue.messages.len() as u64;
             queue.messages.clear();
-            queue.next = queue.first;
+            (queue.next, queue.transfer, queue.bulk) = (queue.first, None, None);
             self.record_length(0);
         }
     }

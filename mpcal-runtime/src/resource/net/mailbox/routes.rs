@@ -13,7 +13,9 @@ use tokio::task::JoinSet;
 use super::endpoint::Endpoint;
 use super::link::Link;
 use super::notify::MailboxNotify;
-use super::outbox::{DrainGoal, Outbox, Peer};
+use super::outbox::{DrainGoal, Outbox};
+use super::payload::ByteLimits;
+use super::peer::Peer;
 use super::persistence::{MailboxStore, MailboxWal, RecoveredMailbox};
 use super::{wire, Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
@@ -35,9 +37,18 @@ pub(super) struct Routes<K: Data> {
     local: BTreeSet<K>,
     log: Option<MailboxWal>,
     recover: Recover,
+    options: RouteOptions,
     table: RwLock<BTreeMap<K, Route>>,
     /// A counter of the changes to `table`. A section that writes to a peer which was just added waits on it.
     version: Shared<i64>,
+}
+
+/// The builder's settings for all routes.
+#[derive(Default)]
+pub(super) struct RouteOptions {
+    pub(super) limits: ByteLimits,
+    /// The channel to select at each address in the address book.
+    pub(super) channel: Option<String>,
 }
 
 enum Route {
@@ -58,10 +69,15 @@ impl Route {
 }
 
 impl<K: Data> Routes<K> {
-    pub(super) fn new<M: Message>(peers: Peers<K>, local: BTreeSet<K>, log: Option<MailboxWal>) -> Self {
+    pub(super) fn new<M: Message>(
+        peers: Peers<K>,
+        local: BTreeSet<K>,
+        log: Option<MailboxWal>,
+        options: RouteOptions,
+    ) -> Self {
         let recover: Recover =
             |log, suffix, make| log.claim::<M, _>(suffix, |store, recovered| Ok(make(store, recovered)));
-        Self { peers, local, log, recover, table: RwLock::default(), version: Shared::new(0) }
+        Self { peers, local, log, recover, options, table: RwLock::default(), version: Shared::new(0) }
     }
 
     pub(super) fn log(&self) -> Option<&MailboxWal> {
@@ -140,12 +156,11 @@ impl<K: Data> Routes<K> {
     }
 
     fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
-        // `link` replaces this notifier with that of the mailbox's node.
-        let (name, notify) = (index.to_value().to_string(), Arc::new(MailboxNotify::new(1)));
+        let (name, limits) = (index.to_value().to_string(), self.options.limits);
         match &self.log {
-            None => Ok(Arc::new(Outbox::new(config, &notify, 0, name))),
+            None => Ok(Arc::new(Outbox::new(config, limits, name, None, RecoveredMailbox::default()))),
             Some(log) => (self.recover)(log, &format!("to {name}"), &|store, recovered| {
-                Outbox::with_store(config, &notify, 0, name.clone(), Some(store), recovered)
+                Outbox::new(config, limits, name.clone(), Some(store), recovered)
             }),
         }
     }
@@ -155,7 +170,9 @@ impl<K: Data> Routes<K> {
         let (table, mut nodes) = (self.table.read(), BTreeMap::<_, Vec<_>>::new());
         for (index, address) in book {
             if let Some(outbox) = table.get(index).and_then(Route::outbox) {
-                nodes.entry(address.clone()).or_default().push((wire::encode(index), outbox.clone()));
+                let address =
+                    self.options.channel.as_ref().map_or_else(|| address.clone(), |name| address.channel(name));
+                nodes.entry(address).or_default().push((wire::encode(index), outbox.clone()));
             }
         }
         nodes

@@ -5,13 +5,14 @@
 
 use std::fmt::Display;
 use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
-use rustls::client::danger::ServerCertVerifier;
-use rustls::client::{verify_server_name, WebPkiServerVerifier};
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
@@ -19,19 +20,30 @@ use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-use crate::host::{self, Stream, Warnings};
+use crate::host::{self, Address, Members, Stream, Warnings};
 
 /// The shortest interval at which handshakes read the files again, so that a flood of connections costs few reads.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The largest number of a certificate's DNS names that are resolved to check where a connection comes from.
+const MAX_NAMES: usize = 32;
 
 /// A node's mutual TLS configuration: its own certificate and key, and the authority that it trusts.
 ///
 /// Clones share the configuration, and see it [reloaded](Self::reload).
 #[derive(Clone)]
-pub struct Tls(Arc<TlsInner>);
+pub struct Tls(Arc<TlsInner>, ClientCheck);
+
+/// The check of a connecting peer's certificate against its IP address, if each host has a certificate of its own.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ClientCheck {
+    Address,
+    Skipped,
+}
 
 struct TlsInner {
-    name: ServerName<'static>,
+    /// The name for which all certificates are valid, or `None` if each is valid for its own host.
+    name: Option<ServerName<'static>>,
     /// The files, or `None` if the configuration was parsed from memory.
     paths: Option<Parts<PathBuf>>,
     current: Mutex<Arc<Credentials>>,
@@ -78,8 +90,36 @@ impl Tls {
         key: impl AsRef<Path>,
         name: &str,
     ) -> io::Result<Self> {
-        let [authority, certificate, key] =
-            [authority.as_ref(), certificate.as_ref(), key.as_ref()].map(Path::to_owned);
+        Self::read([authority.as_ref(), certificate.as_ref(), key.as_ref()], Some(name))
+    }
+
+    /// Reads the configuration like [`from_files`](Self::from_files), for a cluster in which each node's certificate is
+    /// valid for that node's own host name or IP address.
+    ///
+    /// A connecting node verifies the peer's certificate against the host in the address book. An accepting node
+    /// requires a certificate that is valid for the IP address from which the connection comes, or for a name that
+    /// resolves to that address. A wildcard matches only the names in the address book.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`from_files`](Self::from_files), except those that concern the name.
+    pub fn per_host(
+        authority: impl AsRef<Path>,
+        certificate: impl AsRef<Path>,
+        key: impl AsRef<Path>,
+    ) -> io::Result<Self> {
+        Self::read([authority.as_ref(), certificate.as_ref(), key.as_ref()], None)
+    }
+
+    /// Makes a [`per_host`](Self::per_host) configuration accept any certificate of the authority from any IP address,
+    /// for peers that connect through a proxy or address translation. The peers that this node connects to are still
+    /// verified.
+    #[must_use]
+    pub fn any_client_address(self) -> Self {
+        Self(self.0, ClientCheck::Skipped)
+    }
+
+    fn read(paths: [&Path; 3], name: Option<&str>) -> io::Result<Self> {
+        let [authority, certificate, key] = paths.map(Path::to_owned);
         let paths = Parts { authority, certificate, key };
         Self::new(paths.read()?, Some(paths), name)
     }
@@ -91,13 +131,18 @@ impl Tls {
     /// fails if the certificate has expired, is not valid yet, is not valid for `name` or is not signed by the
     /// authority.
     pub fn from_pem(authority: &[u8], certificate: &[u8], key: &[u8], name: &str) -> io::Result<Self> {
-        Self::new(Parts { authority: authority.into(), certificate: certificate.into(), key: key.into() }, None, name)
+        Self::new(
+            Parts { authority: authority.into(), certificate: certificate.into(), key: key.into() },
+            None,
+            Some(name),
+        )
     }
 
-    fn new(pem: Parts<Vec<u8>>, paths: Option<Parts<PathBuf>>, name: &str) -> io::Result<Self> {
-        let name = ServerName::try_from(name.to_owned()).map_err(|error| invalid(&format!("name `{name}`"), error))?;
-        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), &name)?));
-        Ok(Self(Arc::new(TlsInner { name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() })))
+    fn new(pem: Parts<Vec<u8>>, paths: Option<Parts<PathBuf>>, name: Option<&str>) -> io::Result<Self> {
+        let name = name.map(server_name).transpose()?;
+        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), name.as_ref())?));
+        let inner = TlsInner { name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() };
+        Ok(Self(Arc::new(inner), ClientCheck::Address))
     }
 
     /// Reads the files again now, and uses them for all later handshakes. Returns `true` if they have changed.
@@ -113,7 +158,7 @@ impl Tls {
         if pem == current.pem {
             return Ok(false);
         }
-        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), &self.0.name)?);
+        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), self.0.name.as_ref())?);
         tracing::info!("reloaded the TLS certificate {}", paths.certificate.display());
         Ok(true)
     }
@@ -130,23 +175,31 @@ impl Tls {
         self.0.current.lock().clone()
     }
 
-    pub(super) async fn connect(&self, stream: Stream) -> io::Result<TlsStream<Stream>> {
-        Ok(self
-            .credentials()
-            .connector
-            .connect(self.0.name.clone(), stream)
-            .await
-            .map_err(|error| self.on_close(error))?
-            .into())
+    pub(super) async fn connect(&self, stream: Stream, to: &Address) -> io::Result<TlsStream<Stream>> {
+        let name = self.0.name.clone().map_or_else(|| server_name(&to.host()), Ok)?;
+        Ok(self.credentials().connector.connect(name, stream).await.map_err(|error| self.on_close(error))?.into())
     }
 
-    pub(super) async fn accept(&self, stream: Stream) -> io::Result<TlsStream<Stream>> {
+    pub(super) async fn accept(
+        &self,
+        stream: Stream,
+        from: IpAddr,
+        members: &Members,
+    ) -> io::Result<TlsStream<Stream>> {
         let stream = self.credentials().acceptor.accept(stream).await.map_err(|error| self.on_close(error))?;
-        // The authority may also sign certificates for other services, so check the cluster's name too.
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented);
-        let checked = certificate.and_then(|certificate| check_name(certificate, &self.0.name));
-        checked.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        // The authority may also sign certificates for other services, so check the certificate's name too.
+        let rejected = |error| io::Error::new(io::ErrorKind::InvalidData, error);
+        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned();
+        let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented).map_err(rejected)?;
+        if let Some(name) = &self.0.name {
+            check_name(&certificate, name).map_err(rejected)?;
+        } else if self.1 == ClientCheck::Address && !is_valid_at(&certificate, from, members).await {
+            let message = format!(
+                "the peer's TLS certificate is valid neither for {from} nor for a name that resolves to it: issue it \
+                 with such a subject alternative name"
+            );
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
+        }
         Ok(stream.into())
     }
 
@@ -165,7 +218,7 @@ impl Tls {
         let Parts { authority, certificate, .. } = labels(self.0.paths.as_ref());
         let message = match error.get_ref()?.downcast_ref()? {
             rustls::Error::InvalidCertificate(fault) => {
-                let fault = describe(fault, &authority, &self.0.name);
+                let fault = describe(fault, &authority, self.0.name.as_ref());
                 format!("the peer's TLS certificate is invalid: {fault} (this node uses the {certificate})")
             }
             rustls::Error::AlertReceived(alert) => format!(
@@ -201,7 +254,7 @@ fn labels(paths: Option<&Parts<PathBuf>>) -> Parts<String> {
 }
 
 impl Credentials {
-    fn new(pem: Parts<Vec<u8>>, labels: &Parts<String>, name: &ServerName<'static>) -> io::Result<Self> {
+    fn new(pem: Parts<Vec<u8>>, labels: &Parts<String>, name: Option<&ServerName<'static>>) -> io::Result<Self> {
         let mut roots = RootCertStore::empty();
         for root in certificates(&pem.authority, &labels.authority)? {
             roots.add(root).map_err(|error| invalid(&labels.authority, error))?;
@@ -209,7 +262,7 @@ impl Credentials {
         let (roots, provider) = (Arc::new(roots), Arc::new(rustls::crypto::ring::default_provider()));
         let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
         let clients = clients.map_err(|error| invalid(&labels.authority, error))?;
-        let servers = WebPkiServerVerifier::builder_with_provider(roots, provider.clone()).build();
+        let servers = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
         let servers = servers.map_err(|error| invalid(&labels.authority, error))?;
         let chain = certificates(&pem.certificate, &labels.certificate)?;
         let key = PrivateKeyDer::from_pem_slice(&pem.key)
@@ -218,9 +271,12 @@ impl Credentials {
         let (own, intermediates) = chain.split_first().expect("a chain has a certificate");
         let now = UnixTime::now();
         // A node that only connects or only accepts may have a certificate for that role alone.
-        let verified = servers.verify_server_cert(own, intermediates, name, &[], now).map(drop).or_else(|as_server| {
-            clients.verify_client_cert(own, intermediates, now).map_err(|_| as_server)?;
-            check_name(own, name)
+        let algorithms = provider.signature_verification_algorithms.all;
+        let verified = ParsedCertificate::try_from(own).and_then(|parsed| {
+            verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, algorithms).or_else(
+                |as_server| clients.verify_client_cert(own, intermediates, now).map(drop).map_err(|_| as_server),
+            )?;
+            name.map_or(Ok(()), |name| verify_server_name(&parsed, name))
         });
         verified.map_err(|error| match error {
             rustls::Error::InvalidCertificate(fault) => {
@@ -261,6 +317,34 @@ fn certificates(pem: &[u8], label: &str) -> io::Result<Vec<CertificateDer<'stati
     Ok(parsed)
 }
 
+fn server_name(name: &str) -> io::Result<ServerName<'static>> {
+    ServerName::try_from(name.to_owned()).map_err(|error| invalid(&format!("name `{name}`"), error))
+}
+
+/// Returns `true` if `certificate` is valid for the IP address `from`, or for a name that resolves to it.
+async fn is_valid_at(certificate: &CertificateDer<'_>, from: IpAddr, members: &Members) -> bool {
+    let from = from.to_canonical();
+    if check_name(certificate, &ServerName::from(from)).is_ok() {
+        return true;
+    }
+    let mut names = members.names();
+    names.retain(|address| server_name(&address.host()).is_ok_and(|name| check_name(certificate, &name).is_ok()));
+    if names.iter().any(|address| members.is_at(address, from)) {
+        return true;
+    }
+    // A node that has just joined is not in every address book yet.
+    if let Ok(parsed) = webpki::EndEntityCert::try_from(certificate) {
+        names.extend(parsed.valid_dns_names().take(MAX_NAMES).filter_map(|name| format!("{name}:0").parse().ok()));
+    }
+    let mut queries: FuturesUnordered<_> = names.iter().map(Address::resolve).collect();
+    while let Some(sockets) = queries.next().await {
+        if sockets.is_ok_and(|sockets| sockets.iter().any(|socket| socket.ip().to_canonical() == from)) {
+            return true;
+        }
+    }
+    false
+}
+
 fn check_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> Result<(), rustls::Error> {
     verify_server_name(&ParsedCertificate::try_from(certificate)?, name)
 }
@@ -268,7 +352,7 @@ fn check_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> Result
 /// Says what is wrong with a certificate, and what to do about it.
 ///
 /// The text omits the current time, which would make every repetition of a warning look like a new one.
-fn describe(fault: &CertificateError, authority: &str, name: &ServerName<'_>) -> String {
+fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<'_>>) -> String {
     use CertificateError as Fault;
     match fault {
         Fault::Expired | Fault::ExpiredContext { .. } => "it has expired: renew it, or correct the clock".to_owned(),
@@ -276,7 +360,9 @@ fn describe(fault: &CertificateError, authority: &str, name: &ServerName<'_>) ->
             "it is not valid yet: wait, or correct the clock".to_owned()
         }
         Fault::NotValidForName | Fault::NotValidForNameContext { .. } => {
-            format!("it is not valid for the name `{}`: issue it with that subject alternative name", name.to_str())
+            let name =
+                name.map_or("the host in its address".to_owned(), |name| format!("the name `{}`", name.to_str()));
+            format!("it is not valid for {name}: issue it with that subject alternative name")
         }
         Fault::UnknownIssuer | Fault::BadSignature => {
             format!("it is not signed by the {authority}: use one that is, followed by any intermediate certificates")

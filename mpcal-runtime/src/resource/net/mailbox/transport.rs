@@ -1,30 +1,38 @@
 //! The byte stream under a mailbox connection: plain TCP, or TLS over TCP.
 
 use std::io;
+use std::net::IpAddr;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::handshake::ConnectionRole;
 use super::MailboxConfig;
-use crate::host::Stream;
+use crate::host::{Address, Members, Stream};
 
 pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;
 pub(super) type Writer = Box<dyn AsyncWrite + Send + Unpin>;
 
-/// Performs the TLS handshake if TLS is configured, and splits the stream into its read and write halves.
-pub(super) async fn secure(
+/// Performs the TLS handshake with the peer at `to` if TLS is configured, and splits the stream into its halves.
+pub(super) async fn connect(stream: Stream, to: &Address, config: &MailboxConfig) -> io::Result<(Reader, Writer)> {
+    #[cfg(feature = "tls")]
+    if let Some(tls) = &config.tls {
+        return Ok(halves(tls.connect(stream, to).await?));
+    }
+    let _ = (to, config);
+    Ok(stream.into_split())
+}
+
+/// Does the same as [`connect`] for a connection that was accepted from `from`.
+pub(super) async fn accept(
     stream: Stream,
-    role: ConnectionRole,
+    from: IpAddr,
+    members: &Members,
     config: &MailboxConfig,
 ) -> io::Result<(Reader, Writer)> {
     #[cfg(feature = "tls")]
     if let Some(tls) = &config.tls {
-        return Ok(halves(match role {
-            ConnectionRole::Connects => tls.connect(stream).await?,
-            ConnectionRole::Accepts => tls.accept(stream).await?,
-        }));
+        return Ok(halves(tls.accept(stream, from, members).await?));
     }
-    let _ = (role, config);
+    let _ = (from, members, config);
     Ok(stream.into_split())
 }
 

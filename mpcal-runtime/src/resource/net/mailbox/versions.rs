@@ -54,6 +54,8 @@ pub(super) struct VersionInfo {
     accepts_other_versions: bool,
     /// The hashes of the other models that the node lists as compatible.
     compatible: Vec<u64>,
+    /// The size in bytes of the largest message that the node accepts in chunks, or 0 if it accepts no chunks.
+    pub(super) max_message: u64,
 }
 
 /// This node's side of version negotiation.
@@ -82,6 +84,7 @@ impl Versions {
                 model_name: options.model_name,
                 accepts_other_versions: options.accepts_other_versions,
                 compatible: config.compatible.iter().copied().filter(|hash| *hash != WIRE_5).collect(),
+                max_message: 0,
             },
             schema,
             allows_wire_5: config.compatible.contains(&WIRE_5) || is_wire_5_allowed(),

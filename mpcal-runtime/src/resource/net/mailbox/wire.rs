@@ -8,9 +8,9 @@
 //!    further. With a secret and without TLS, all later frames travel in authenticated records.
 //! 3. If the fingerprints of their message types differ, each side sends a [`Frame::Schema`].
 //! 4. Each side reports the last messages that it received from the other, in a [`Frame::Resume`].
-//! 5. Messages follow, interleaved with cumulative acknowledgements.
+//! 5. Messages follow, whole or in chunks, interleaved with cumulative acknowledgements.
 //!
-//! Wire version 5 has neither records nor schemas, and its `PeerInfo` has no `VersionInfo`.
+//! Wire version 5 has no records, schemas or chunks, and its `PeerInfo` has no `VersionInfo`.
 //!
 //! Postcard encodes fields and variants by position, so their order is part of the protocol and their names are not.
 
@@ -98,6 +98,16 @@ pub(super) enum Frame<'f> {
     Schema {
         #[serde(serialize_with = "bytes")]
         schema: &'f [u8],
+    },
+    /// The part that starts at `offset` of a message of `total` bytes. An inbox has at most two incomplete messages
+    /// from one connection: a bulk message, which has no sequence number, and another one.
+    Chunk {
+        to: u32,
+        sequence: Option<u64>,
+        offset: u64,
+        total: u64,
+        #[serde(serialize_with = "bytes")]
+        content: &'f [u8],
     },
 }
 

@@ -109,3 +109,36 @@ fn certificates_are_reloaded_and_bad_ones_ignored() {
     assert_eq!(count("reloaded the TLS certificate"), 1, "{log}");
     assert_eq!(count("keeping the previous TLS configuration"), 1, "{log}");
 }
+
+#[test]
+fn each_peer_is_verified_against_its_own_host() {
+    let authority = Authority::new();
+    let node = |name: &str, any_address: bool| {
+        let directory = TempDir::new().unwrap();
+        let names = CertificateParams::new([name.to_owned()]).unwrap().subject_alt_names;
+        authority.issue(&directory, |parameters| parameters.subject_alt_names = names);
+        let [authority, certificate, key] = ["ca.pem", "node.pem", "node.key"].map(|file| directory.path().join(file));
+        let tls = Tls::per_host(authority, certificate, key).unwrap();
+        let tls = Some(if any_address { tls.any_client_address() } else { tls });
+        (directory, MailboxConfig { tls, ..MailboxConfig::default() })
+    };
+    for (connects, accepts, at, any_address, arrives) in [
+        ("127.0.0.1", "127.0.0.1", "127.0.0.1", false, true),
+        ("localhost", "localhost", "localhost", false, true),
+        ("127.0.0.1", "localhost", "127.0.0.1", false, false),
+        ("127.0.0.1", "127.0.0.1", "localhost", false, false),
+        ("127.0.0.2", "127.0.0.1", "127.0.0.1", false, false),
+        ("127.0.0.2", "127.0.0.1", "127.0.0.1", true, true),
+        ("127.0.0.1", "127.0.0.2", "127.0.0.1", true, false),
+    ] {
+        let ((_first, from), (_second, to)) = (node(connects, any_address), node(accepts, any_address));
+        let exchange = async {
+            let mut two = receiver(2, "127.0.0.1:0", &to).await;
+            let mut from = sender(&book(&[(2, &format!("{at}:{}", two.address().unwrap().port()))]), &from);
+            send(&mut from, 2, 1).await.unwrap();
+            receive(&mut two, 2, if arrives { 30 * SECOND } else { SECOND / 5 }).await
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        assert_eq!(runtime.block_on(exchange).is_some(), arrives, "{connects} to {accepts} at {at}");
+    }
+}

@@ -1,0 +1,210 @@
+//! The conversion of an outbox's messages to frames: whole if they fit in a frame, and otherwise in chunks.
+
+use std::sync::atomic::Ordering;
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+
+use super::{Outbox, SendQueue};
+use crate::host::{log_warning, run_apart};
+use crate::resource::net::mailbox::payload::{BulkStage, Encoder, Payload, Transfer};
+use crate::resource::net::mailbox::schema::Translator;
+use crate::resource::net::mailbox::wire::{self, Frame};
+use crate::resource::net::mailbox::Delivery;
+use crate::wal::FlushBarrier;
+
+/// The result of asking an outbox to write its messages to a connection's output buffer. It tells the connection why
+/// the outbox stopped writing.
+pub(in super::super) enum SendStatus {
+    /// The outbox cannot send more for now. Either no message is ready, or flow control requires it to wait for the
+    /// receiver's acknowledgements.
+    Idle,
+    /// The output buffer is full, and more messages are ready.
+    More,
+    /// The next message depends on write-ahead log records that are not on disk yet. The barrier identifies those
+    /// records.
+    AwaitingFlush(FlushBarrier),
+}
+
+/// The receiving inbox, as one connection reaches it.
+pub(in super::super) struct Target<'c> {
+    /// The index of the inbox in the receiver's list of inboxes.
+    pub(in super::super) to: u32,
+    /// The number of messages that may be sent but unacknowledged.
+    pub(in super::super) window: u64,
+    /// The conversion of messages, if the receiver has another message type.
+    pub(in super::super) translator: Option<&'c Translator>,
+}
+
+impl Outbox {
+    /// Appends frames for the next messages to `out`, until `out` holds at least `limit` bytes.
+    pub(in super::super) fn write_frames(
+        self: &Arc<Self>,
+        target: &Target<'_>,
+        limit: usize,
+        out: &mut BytesMut,
+    ) -> SendStatus {
+        let mut queue = self.queue.lock();
+        let has_room = out.len() < limit;
+        let status = self.write_in_order(&mut queue, target, limit, out);
+        // The bulk message gets a chunk in every batch, so that a stream of other messages cannot starve it.
+        if has_room {
+            self.write_bulk(&mut queue, target, out);
+        }
+        match queue.bulk {
+            Some(BulkStage::Encoded(_) | BulkStage::Sending(_)) => SendStatus::More,
+            Some(BulkStage::Encoding(_)) | None => status,
+        }
+    }
+
+    fn write_in_order(
+        self: &Arc<Self>,
+        queue: &mut SendQueue,
+        target: &Target<'_>,
+        limit: usize,
+        out: &mut BytesMut,
+    ) -> SendStatus {
+        let Target { to, window, .. } = *target;
+        loop {
+            let (at, sequence) = ((queue.next - queue.first) as usize, queue.next);
+            let full = self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
+            let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else { return SendStatus::Idle };
+            marks.prune();
+            if !marks.is_empty() {
+                return SendStatus::AwaitingFlush(marks.clone());
+            }
+            if out.len() >= limit {
+                return SendStatus::More;
+            }
+            if let Some(transfer) = &mut queue.transfer {
+                if transfer.write_chunk(to, Some(sequence), queue.max_payload, out) {
+                    queue.transfer = None;
+                    self.advance(queue);
+                }
+                continue;
+            }
+            match std::mem::replace(payload, Payload::Encoding) {
+                Payload::Bulk(encode) if queue.accepts_chunks => {
+                    if queue.bulk.is_none() && self.encode_apart(sequence, encode) {
+                        queue.bulk = Some(BulkStage::Encoding(sequence));
+                    }
+                    self.advance(queue);
+                    continue;
+                }
+                Payload::Large(encode) | Payload::Bulk(encode) => {
+                    if self.encode_apart(sequence, encode) {
+                        return SendStatus::Idle;
+                    }
+                    *payload = Payload::Unsendable;
+                }
+                Payload::Encoding => return SendStatus::Idle,
+                encoded @ (Payload::Ready(_) | Payload::Unsendable) => *payload = encoded,
+            }
+            // Only a relaxed outbox is done with the message once it is sent.
+            let bytes = match payload {
+                Payload::Ready(bytes) if self.delivery == Delivery::Relaxed => Some(std::mem::take(bytes)),
+                _ => payload.ready().cloned(),
+            };
+            match self.prepare(queue, bytes, target) {
+                Some(payload) if payload.len() <= queue.max_payload => {
+                    wire::put(out, &Frame::Message { to, sequence, extension: &[], payload: &payload });
+                }
+                Some(payload) => {
+                    queue.transfer = Some(Transfer::new(payload));
+                    continue;
+                }
+                None if self.delivery.is_reliable() => return SendStatus::Idle,
+                None => {}
+            }
+            self.advance(queue);
+        }
+    }
+
+    /// Appends the next chunk of the bulk message to `out`, if there is one.
+    fn write_bulk(&self, queue: &mut SendQueue, target: &Target<'_>, out: &mut BytesMut) {
+        let mut transfer = match queue.bulk.take() {
+            Some(BulkStage::Encoded(payload)) => match self.prepare(queue, payload.ready().cloned(), target) {
+                Some(bytes) => Transfer::new(bytes),
+                None => return self.record_length(queue.messages.len()),
+            },
+            Some(BulkStage::Sending(transfer)) => transfer,
+            waiting @ (Some(BulkStage::Encoding(_)) | None) => {
+                queue.bulk = waiting;
+                return;
+            }
+        };
+        if transfer.write_chunk(target.to, None, queue.max_payload, out) {
+            self.record_length(queue.messages.len());
+        } else {
+            queue.bulk = Some(BulkStage::Sending(transfer));
+        }
+    }
+
+    /// Returns a message's bytes in the receiver's type. Returns `None`, and records or logs the reason, if the
+    /// receiver cannot take the message.
+    fn prepare(&self, queue: &mut SendQueue, bytes: Option<Bytes>, target: &Target<'_>) -> Option<Bytes> {
+        let most = self.max_message.load(Ordering::Relaxed);
+        let bytes = match bytes {
+            Some(bytes) if bytes.len() <= most => bytes,
+            Some(bytes) if self.delivery.is_reliable() => {
+                queue.oversized = Some(bytes.len());
+                return None;
+            }
+            bytes => {
+                let (mailbox, size) = (&self.name, bytes.map(|bytes| bytes.len()));
+                tracing::error!(
+                    mailbox,
+                    size,
+                    most,
+                    "dropped a message that is too large or cannot be encoded: raise `max_frame` on both nodes, or \
+                     `max_message`"
+                );
+                return None;
+            }
+        };
+        let Some(translator) = target.translator else { return Some(bytes) };
+        let translated = translator.translate(&bytes, most).inspect_err(|reason| {
+            if !std::mem::replace(&mut queue.has_untranslatable, true) {
+                self.warn_untranslatable(reason);
+            }
+        });
+        translated.ok().map(Bytes::from)
+    }
+
+    /// Moves on to the next message. A relaxed outbox forgets the current one.
+    fn advance(&self, queue: &mut SendQueue) {
+        queue.next += 1;
+        if self.delivery == Delivery::Relaxed {
+            queue.messages.pop_front();
+            queue.first += 1;
+            queue.completed += 1;
+            self.record_length(queue.messages.len());
+        }
+    }
+
+    fn warn_untranslatable(&self, reason: &str) {
+        let (name, fate) = (&self.name, if self.delivery.is_reliable() { "wait" } else { "of a new kind are dropped" });
+        log_warning(&format!(
+            "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"
+        ));
+    }
+
+    /// Starts to serialize the message `sequence` in the background, and wakes the connection's task when that ends.
+    /// Returns `false` if no thread can be started.
+    fn encode_apart(self: &Arc<Self>, sequence: u64, encode: Encoder) -> bool {
+        let outbox = self.clone();
+        let spawned = run_apart("mpcal-message", async move {
+            let encoded = encode().map_or(Payload::Unsendable, |bytes| Payload::Ready(bytes.into()));
+            let mut queue = outbox.queue.lock();
+            let at = sequence.checked_sub(queue.first).and_then(|at| usize::try_from(at).ok());
+            if matches!(queue.bulk, Some(BulkStage::Encoding(awaited)) if awaited == sequence) {
+                queue.bulk = Some(BulkStage::Encoded(encoded));
+            } else if let Some((payload, _)) = at.and_then(|at| queue.messages.get_mut(at)) {
+                *payload = encoded;
+            }
+            drop(queue);
+            outbox.mark_ready();
+        });
+        spawned.is_ok()
+    }
+}

@@ -1,0 +1,93 @@
+//! The content of a queued message, and its division into chunks if it does not fit in one frame.
+
+use bytes::{Bytes, BytesMut};
+
+use super::wire::{self, Frame};
+use super::Message;
+use crate::base::encoding::encode_exact;
+
+/// The size in bytes above which a message is encoded in the background if delivery is relaxed. A message of this size
+/// takes about 1 ms to encode.
+pub(super) const LARGE: usize = 1 << 20;
+
+/// The largest number of a message's bytes in one chunk. Other messages wait for at most one chunk of each transfer.
+const CHUNK: usize = 1 << 16;
+
+/// The limits in bytes that a [`MailboxesBuilder`](super::MailboxesBuilder) adds to the configuration.
+#[derive(Clone, Copy, Default)]
+pub(super) struct ByteLimits {
+    /// The size of the largest message that may travel in chunks, or 0 if none may.
+    pub(super) max_message: usize,
+    /// The size of the queued messages at which an outbox is full.
+    pub(super) max_queued: Option<usize>,
+}
+
+/// A closure that serializes a message. It runs when the message is due to be sent, so that the critical section does
+/// not wait for it.
+pub(super) type Encoder = Box<dyn FnOnce() -> Option<Vec<u8>> + Send>;
+
+pub(super) fn encoder(message: &impl Message) -> Encoder {
+    let message = message.clone();
+    Box::new(move || encode_exact(&message))
+}
+
+/// The content of a message in an outbox: its serialized bytes, or a placeholder if it has not been serialized.
+pub(super) enum Payload {
+    Ready(Bytes),
+    /// A large message that has not been serialized yet.
+    Large(Encoder),
+    /// A bulk message that has not been serialized yet. It leaves the queue when it is due, so that later messages
+    /// overtake it.
+    Bulk(Encoder),
+    /// A placeholder for a large message while a background thread serializes it.
+    Encoding,
+    /// A placeholder for a large message whose serialization failed, so that it cannot be sent.
+    Unsendable,
+}
+
+impl Payload {
+    pub(super) fn ready(&self) -> Option<&Bytes> {
+        match self {
+            Self::Ready(bytes) => Some(bytes),
+            Self::Large(_) | Self::Bulk(_) | Self::Encoding | Self::Unsendable => None,
+        }
+    }
+
+    /// Returns the size in bytes, or a lower bound if the message has not been serialized.
+    pub(super) fn size(&self) -> usize {
+        match self {
+            Self::Ready(bytes) => bytes.len(),
+            Self::Large(_) | Self::Encoding => LARGE,
+            Self::Bulk(_) | Self::Unsendable => 0,
+        }
+    }
+}
+
+/// A serialized message that is being sent in chunks.
+pub(super) struct Transfer {
+    bytes: Bytes,
+    sent: usize,
+}
+
+impl Transfer {
+    pub(super) fn new(bytes: Bytes) -> Self {
+        Self { bytes, sent: 0 }
+    }
+
+    /// Appends a frame with the next chunk, of at most `most` bytes, to `out`. Returns `true` after the last chunk.
+    pub(super) fn write_chunk(&mut self, to: u32, sequence: Option<u64>, most: usize, out: &mut BytesMut) -> bool {
+        let (offset, total) = (self.sent, self.bytes.len());
+        self.sent = total.min(offset + most.clamp(1, CHUNK));
+        let bytes = &self.bytes[offset..self.sent];
+        wire::put(out, &Frame::Chunk { to, sequence, offset: offset as u64, total: total as u64, content: bytes });
+        self.sent == total
+    }
+}
+
+/// The stage of an outbox's bulk message.
+pub(super) enum BulkStage {
+    /// A background thread is serializing the message with this sequence number.
+    Encoding(u64),
+    Encoded(Payload),
+    Sending(Transfer),
+}
