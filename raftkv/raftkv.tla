@@ -52,26 +52,8 @@ Answer == "answer"
 Redirect == "redirect"
 Forgotten == "forgotten"
 
-\* The clients' workload for model checking. `Asking` is a set of command kinds; `Swap` is a compare-and-swap.
-Swap == "swap"
-
-CommandsOf(kind) ==
-  CASE kind = Put -> {Do([op |-> Put, key |-> key, value |-> value, lease |-> 0]) : key \in Keys, value \in Values}
-    [] kind = Get -> {Do([op |-> Get, from |-> key, to |-> key]) : key \in Keys}
-    [] kind = Delete -> {Do([op |-> Delete, from |-> key, to |-> key]) : key \in Keys}
-    [] kind = Swap ->
-         {[reads |-> FALSE,
-           conditions |-> <<[key |-> key, part |-> "value", relation |-> "equal", value |-> value, number |-> 0]>>,
-           then |-> <<[op |-> Put, key |-> key, value |-> "", lease |-> 0]>>,
-           otherwise |-> <<[op |-> Put, key |-> key, value |-> value, lease |-> 0]>>] : key \in Keys, value \in Values}
-    [] kind = Grant ->
-         {Do([op |-> Grant, lease |-> 1, ttl |-> 1]), Do([op |-> Renew, lease |-> 1]), Do([op |-> Revoke, lease |-> 1]),
-          Do([op |-> Expire, lease |-> 1, renewals |-> 0]),
-          [NoCommand EXCEPT !.then = <<[op |-> Revoke, lease |-> 1], [op |-> Revoke, lease |-> 1]>>]}
-           \cup {Do([op |-> Put, key |-> key, value |-> "", lease |-> 1]) : key \in Keys}
-    [] kind = Compact -> {Do([op |-> Compact, revision |-> revision]) : revision \in 1..3}
-
-Commands == UNION {CommandsOf(kind) : kind \in Asking}
+\* The clients' workload for model checking. `Asking` is a set of command kinds.
+Commands == UNION {Workload(kind, Keys, Values) : kind \in Asking}
 
 Min(a, b) == IF a < b THEN a ELSE b
 Max(a, b) == IF a > b THEN a ELSE b
@@ -1544,25 +1526,7 @@ Explained(events, open, store) ==
 
 Linearizable == Explained(history, [client \in {} |-> 0], NewStore)
 
-\* The store's internal consistency: keys and leases refer to each other, and each change in the history leads to a
-\* later change or to the key's current content.
-TheStoreIsSound ==
-  \A s \in Servers :
-    LET store == machine[s].store IN
-    /\ \A key \in DOMAIN store.keys :
-         LET lease == store.keys[key].lease
-         IN lease # 0 => lease \in DOMAIN store.leases /\ key \in store.leases[lease].keys
-    /\ \A lease \in DOMAIN store.leases : \A key \in store.leases[lease].keys : store.keys[key].lease = lease
-    /\ \A i \in 1..Len(store.history) : \A key \in DOMAIN store.history[i] :
-         \/ store.history[i][key].after = Lookup(store.keys, key)
-         \/ \E later \in (i + 1)..Len(store.history) :
-              key \in DOMAIN store.history[later] /\ store.history[later][key].before = store.history[i][key].after
-
-\* The order of keys for model checking. `BetweenListed` is substituted for the constant `Between`.
-Listed == <<"k", "l", "m">>
-Place(key) == CHOOSE i \in 0..Len(Listed) : IF i = 0 THEN key = "" ELSE Listed[i] = key
-BetweenListed(f, from, to) ==
-  [key \in {key \in DOMAIN f : Place(from) <= Place(key) /\ Place(key) < Place(to)} |-> f[key]]
+TheStoreIsSound == \A s \in Servers : IsSound(machine[s].store)
 
 \* A state constraint that exploits symmetry: two timeouts allow at most two candidates, so the last server can stay a
 \* follower.

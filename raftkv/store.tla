@@ -5,44 +5,53 @@
 (*                                                                         *)
 (* A command is a transaction, as in etcd: if all its conditions hold, one *)
 (* list of actions is applied, and otherwise another.  Each command that   *)
-(* changes keys creates a new revision.  The changes of recent revisions   *)
-(* are retained for watches and for reads of past revisions.               *)
+(* changes keys creates a new revision.  The changes of each revision are  *)
+(* retained for watches and for reads of past revisions, until they are    *)
+(* compacted.                                                              *)
 (*                                                                         *)
 (* Client sessions deduplicate retries, so a command is applied at most    *)
 (* once.                                                                   *)
+(*                                                                         *)
+(* Operators that recurse over a sequence split it in halves, so that no   *)
+(* command is long enough to exhaust the stack.                            *)
 (***************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets, TLC
 
 CONSTANTS
+  \* The byte strings, which serve as keys and values.
+  \* @rust: Bytes;
+  Blob,
+  \* A placeholder that no client can write, and that precedes all other byte strings. It is the value of an absent key,
+  \* and the end of a range without an upper bound.
+  \* @type: BLOB;
+  NoBlob,
   \* The restriction of a function to the keys in a half-open range. It is a constant because TLA+ has no order on
-  \* strings.
-  \* @type: (Str -> $content, Str, Str) => (Str -> $content);
+  \* model values.
+  \* @type: (BLOB -> $content, BLOB, BLOB) => (BLOB -> $content);
   Between(_, _, _),
-  History,  \* the minimum number of past revisions that are retained
+  \* The sum of the sizes of some contents. It is a constant because TLA+ can only add them up by deep recursion.
+  \* @type: (BLOB -> $content) => Int;
+  TotalSize(_),
+  History,  \* the history limit of a new store
   Sessions  \* the minimum number of client sessions that are retained
 
 ASSUME History >= 0 /\ Sessions > 0
 
 Nobody == 0
 
+\* The value of a limit that is not enforced, and of an expected version or grant that is not checked.
+Unchecked == -1
+
 \* The content of a key: its value, its version (the number of writes since its creation), the revisions of its creation
-\* and last modification, and its lease, or 0 for none. An absent key has version 0.
-\* @typeAlias: content = { value: Str, version: Int, created: Int, modified: Int, lease: Int };
-Absent == [value |-> "", version |-> 0, created |-> 0, modified |-> 0, lease |-> 0]
+\* and last modification, its lease, or 0 for none, and the bytes that it counts towards the quota. An absent key has
+\* version 0.
+\* @typeAlias: content = { value: BLOB, version: Int, created: Int, modified: Int, lease: Int, size: Int };
+\* @type: $content;
+Absent == [value |-> NoBlob, version |-> 0, created |-> 0, modified |-> 0, lease |-> 0, size |-> 0]
+\* @type: BLOB -> $content;
 Nothing == [key \in {} |-> Absent]
-NoChanges == [key \in {} |-> [before |-> Absent, after |-> Absent]]
 
 Lookup(keys, key) == IF key \in DOMAIN keys THEN keys[key] ELSE Absent
-
-\* Actions.
-Put == "put"          \* writes a key
-Delete == "delete"    \* deletes a range of keys
-Get == "get"
-Grant == "grant"      \* creates a lease; its keys are deleted when it ends
-Renew == "renew"
-Revoke == "revoke"
-Expire == "expire"    \* revokes a lease, unless it was renewed in the meantime
-Compact == "compact"  \* discards the history up to a revision
 
 \* The keys in the half-open range from `from` to `to`, or the single key `from` if the two are equal.
 Selected(keys, from, to) ==
@@ -50,22 +59,75 @@ Selected(keys, from, to) ==
   THEN LET content == Lookup(keys, from) IN IF content.version = 0 THEN Nothing ELSE from :> content
   ELSE Between(keys, from, to)
 
-\* The store. `keys` holds the existing keys. Entry i of `history` holds the changes of revision `compacted + i`.
-\* @typeAlias: lease = { ttl: Int, renewals: Int, keys: Set(Str) };
+\* Actions.
+Put == "put"                 \* writes a key
+Delete == "delete"           \* deletes a range of keys
+Get == "get"
+Nest == "nest"               \* runs one of the command's nested transactions
+Require == "require"         \* fails unless a past revision can be read, which the client then does by itself
+Grant == "grant"             \* creates a lease; its keys are deleted when it ends
+Renew == "renew"
+Revoke == "revoke"
+Expire == "expire"           \* revokes a lease, unless it was renewed or granted again in the meantime
+Compact == "compact"         \* discards the history before a revision
+SetMeta == "set-meta"        \* writes an entry of `meta`, if it has the expected version
+DeleteMeta == "delete-meta"  \* deletes an entry of `meta`, if it has the expected version
+Configure == "configure"     \* sets the history limit and the quota
+
+\* The reasons for which a command is not applied. `Evicted` marks a command that was applied, but whose results the
+\* session table has discarded.
+None == "none"
+LeaseNotFound == "lease-not-found"
+LeaseExists == "lease-exists"
+KeyNotFound == "key-not-found"
+Compacted == "compacted"
+FutureRevision == "future-revision"
+NoSpace == "no-space"
+Conflict == "conflict"
+Stale == "stale"
+Refused == "refused"
+Evicted == "evicted"
+
+\* The entry of `meta` whose presence stops all commands that need space.
+NoSpaceAlarm == "alarm/nospace"
+
+\* A revision: the changes of each of its actions, in order, and the size of the contents that they replaced.
 \* @typeAlias: change = { before: $content, after: $content };
+\* @typeAlias: delta = { steps: Seq(BLOB -> $change), size: Int };
+\* @type: $delta;
+NoDelta == [steps |-> <<>>, size |-> 0]
+
+\* The store. `keys` holds the existing keys, and `meta` the replicated data that is not a key. Entry i of `history`
+\* holds revision `compacted + i`, and `boundary` holds revision `compacted` without the contents that it replaced.
+\* `serial` numbers the grants of leases and the versions in `meta`. `live` is the size of the existing keys, and `past`
+\* that of the history. At least `historyLimit` revisions are retained, unless a client compacts them.
+\* @typeAlias: lease = { ttl: Int, renewals: Int, grant: Int, keys: Set(BLOB) };
+\* @typeAlias: meta = { version: Int, value: BLOB };
 \* @typeAlias: store =
-\*   { keys: Str -> $content, leases: Int -> $lease, compacted: Int, history: Seq(Str -> $change) };
+\*   { keys: BLOB -> $content, leases: Int -> $lease, meta: Str -> $meta, serial: Int, compacted: Int,
+\*     history: Seq($delta), boundary: $delta, live: Int, past: Int, historyLimit: Int, quota: Int };
 \* @type: $store;
 NewStore ==
   [keys |-> Nothing,
-   leases |-> [lease \in {} |-> [ttl |-> 0, renewals |-> 0, keys |-> {}]],
+   leases |-> [lease \in {} |-> [ttl |-> 0, renewals |-> 0, grant |-> 0, keys |-> {}]],
+   meta |-> [name \in {} |-> [version |-> 0, value |-> NoBlob]],
+   serial |-> 0,
    compacted |-> 1,
-   history |-> <<>>]
+   history |-> <<>>,
+   boundary |-> NoDelta,
+   live |-> 0,
+   past |-> 0,
+   historyLimit |-> History,
+   quota |-> Unchecked]
 
 Revision(store) == store.compacted + Len(store.history)
+Size(store) == store.live + store.past
 
-\* A condition compares one field of a key's content with a string or a number.
-IsBefore(a, b) == DOMAIN Between(a :> Absent, "", b) # {}
+Middle(from, to) == (from + to) \div 2
+
+-----------------------------------------------------------------------------
+\* A condition compares one field of each key in a range with a byte string or a number.
+IsBefore(a, b) == DOMAIN Between(a :> Absent, NoBlob, b) # {}
 
 Compares(relation, isEqual, isLess) ==
   CASE relation = "equal" -> isEqual
@@ -73,9 +135,8 @@ Compares(relation, isEqual, isLess) ==
     [] relation = "less" -> isLess
     [] relation = "greater" -> ~isLess /\ ~isEqual
 
-IsMet(keys, condition) ==
-  LET content == Lookup(keys, condition.key)
-      number == CASE condition.part = "version" -> content.version
+Satisfies(content, condition) ==
+  LET number == CASE condition.part = "version" -> content.version
                   [] condition.part = "created" -> content.created
                   [] condition.part = "modified" -> content.modified
                   [] condition.part = "lease" -> content.lease
@@ -84,22 +145,70 @@ IsMet(keys, condition) ==
           /\ Compares(condition.relation, content.value = condition.value, IsBefore(content.value, condition.value))
      ELSE Compares(condition.relation, number = condition.number, number < condition.number)
 
-\* TRUE if the store's leases and history meet the precondition of `action`.
-IsPossible(store, action) ==
-  CASE action.op = Put -> action.lease = 0 \/ action.lease \in DOMAIN store.leases
-    [] action.op = Grant -> action.lease \notin DOMAIN store.leases
-    [] action.op \in {Renew, Revoke} -> action.lease \in DOMAIN store.leases
+\* An empty range is compared like one absent key.
+IsMet(keys, condition) ==
+  LET found == Selected(keys, condition.from, condition.to)
+  IN IF DOMAIN found = {} THEN Satisfies(Absent, condition)
+     ELSE \A key \in DOMAIN found : Satisfies(found[key], condition)
+
+AreMet(keys, conditions) == \A i \in 1..Len(conditions) : IsMet(keys, conditions[i])
+
+\* The actions `from` to `to` of a list, with each nested transaction replaced by the branch that `met` selects.
+RECURSIVE Flattened(_, _, _, _, _)
+Flattened(nested, met, actions, from, to) ==
+  IF from > to THEN <<>>
+  ELSE IF from < to
+  THEN Flattened(nested, met, actions, from, Middle(from, to))
+       \o Flattened(nested, met, actions, Middle(from, to) + 1, to)
+  ELSE LET action == actions[from]
+       IN IF action.op = Nest
+          THEN LET transaction == nested[action.index]
+                   branch == IF met[action.index] THEN transaction.then ELSE transaction.otherwise
+               IN Flattened(nested, met, branch, 1, Len(branch))
+          ELSE <<action>>
+
+-----------------------------------------------------------------------------
+MetaVersion(store, name) == IF name \in DOMAIN store.meta THEN store.meta[name].version ELSE 0
+
+\* The reason for which `action` cannot be applied to the store, or `None`.
+Obstacle(store, action) ==
+  CASE action.op = Put ->
+         IF action.lease # 0 /\ action.lease \notin DOMAIN store.leases THEN LeaseNotFound
+         ELSE IF (action.keepsValue \/ action.keepsLease) /\ action.key \notin DOMAIN store.keys THEN KeyNotFound
+         ELSE None
+    [] action.op = Require ->
+         IF action.revision > Revision(store) THEN FutureRevision
+         ELSE IF action.revision < store.compacted THEN Compacted ELSE None
+    [] action.op = Compact ->
+         IF action.revision > Revision(store) THEN FutureRevision
+         ELSE IF action.revision <= store.compacted THEN Compacted ELSE None
+    [] action.op = Grant -> IF action.lease \in DOMAIN store.leases THEN LeaseExists ELSE None
+    [] action.op \in {Renew, Revoke} -> IF action.lease \in DOMAIN store.leases THEN None ELSE LeaseNotFound
     [] action.op = Expire ->
-         action.lease \in DOMAIN store.leases /\ store.leases[action.lease].renewals = action.renewals
-    [] action.op = Compact -> action.revision > store.compacted /\ action.revision <= Revision(store)
-    [] OTHER -> TRUE
+         IF action.lease \notin DOMAIN store.leases THEN LeaseNotFound
+         ELSE IF /\ action.renewals = store.leases[action.lease].renewals
+                 /\ action.grant = Unchecked \/ action.grant = store.leases[action.lease].grant
+         THEN None ELSE Conflict
+    [] action.op \in {SetMeta, DeleteMeta} ->
+         IF action.version = Unchecked \/ action.version = MetaVersion(store, action.name) THEN None ELSE Conflict
+    [] OTHER -> None
 
-\* TRUE if all actions of a command can be applied; otherwise none is. An action on leases or the history must be the
-\* only action, so that no action can invalidate the precondition of another.
-ArePossible(store, actions) ==
-  \A i \in 1..Len(actions) :
-    IsPossible(store, actions[i]) /\ (Len(actions) = 1 \/ actions[i].op \in {Put, Delete, Get})
+IsFull(store, size) ==
+  NoSpaceAlarm \in DOMAIN store.meta \/ (store.quota # Unchecked /\ Size(store) + size > store.quota)
 
+\* The reason for which none of `actions` is applied, or `None`. An action on leases or the history must be the only
+\* action, so that no action can invalidate the precondition of another.
+Failure(store, actions, guards, size) ==
+  LET all == 1..Len(actions)
+      IsFine(i) == Obstacle(store, actions[i]) = None
+  IN IF \E i \in 1..Len(guards) : LET guard == guards[i] IN MetaVersion(store, guard.name) # guard.version
+     THEN Stale
+     ELSE IF Len(actions) > 1 /\ \E i \in all : actions[i].op \in {Grant, Renew, Revoke, Expire, Compact} THEN Refused
+     ELSE IF IsFull(store, size) /\ \E i \in all : actions[i].op \in {Put, Grant} THEN NoSpace
+     ELSE IF \A i \in all : IsFine(i) THEN None
+     ELSE Obstacle(store, actions[CHOOSE i \in all : ~IsFine(i) /\ \A earlier \in 1..(i - 1) : IsFine(earlier)])
+
+-----------------------------------------------------------------------------
 \* The current contents of the keys that `action` reads or changes.
 Found(store, action) ==
   CASE action.op = Put -> Selected(store.keys, action.key, action.key)
@@ -107,90 +216,168 @@ Found(store, action) ==
     [] action.op \in {Revoke, Expire} -> [key \in store.leases[action.lease].keys |-> store.keys[key]]
     [] OTHER -> Nothing
 
-\* The new contents of the keys that `action` changes. A deleted key maps to `Absent`.
-Written(action, found, revision) ==
-  LET before == Lookup(found, action.key)
-  IN CASE action.op = Put ->
-            action.key :> [value |-> action.value, version |-> before.version + 1,
-                           created |-> IF before.version = 0 THEN revision ELSE before.created,
-                           modified |-> revision, lease |-> action.lease]
-       [] action.op \in {Delete, Revoke, Expire} -> [key \in DOMAIN found |-> Absent]
-       [] OTHER -> Nothing
+Written(action, before, revision) ==
+  LET keepsValue == action.keepsValue /\ before.version > 0
+  IN [value |-> IF keepsValue THEN before.value ELSE action.value,
+      size |-> IF keepsValue THEN before.size ELSE action.size,
+      lease |-> IF action.keepsLease THEN before.lease ELSE action.lease,
+      version |-> before.version + 1,
+      created |-> IF before.version = 0 THEN revision ELSE before.created,
+      modified |-> revision]
 
-\* The store's keys after `action`, which either writes keys or deletes them.
-Updated(keys, action, written) ==
-  IF action.op = Put THEN written @@ keys ELSE [key \in (DOMAIN keys) \ (DOMAIN written) |-> keys[key]]
+\* The changes that `action` makes to the keys.
+Changed(action, found, revision) ==
+  CASE action.op = Put ->
+         LET before == Lookup(found, action.key)
+         IN action.key :> [before |-> before, after |-> Written(action, before, revision)]
+    [] action.op \in {Delete, Revoke, Expire} -> [key \in DOMAIN found |-> [before |-> found[key], after |-> Absent]]
+    [] OTHER -> [key \in {} |-> [before |-> Absent, after |-> Absent]]
 
-\* The leases after a write: each written key is detached from its old lease and attached to its new one.
-Attached(leases, found, written) ==
-  LET keys == DOMAIN written
-      concerned == ({Lookup(found, key).lease : key \in keys} \cup {written[key].lease : key \in keys}) \ {0}
-  IN IF DOMAIN leases = {} \/ concerned = {} THEN leases
-     ELSE [lease \in concerned |->
-             [leases[lease] EXCEPT !.keys = (@ \ keys) \cup {key \in keys : written[key].lease = lease}]]
-          @@ leases
+\* The contents that `action` finds, their size, and its changes. As one record they are evaluated before the store is
+\* updated, so the generated code can update it in place.
+Effect(store, action) ==
+  LET found == Found(store, action)
+  IN [found |-> found, size |-> TotalSize(found), changed |-> Changed(action, found, Revision(store) + 1)]
 
-Leases(leases, action) ==
-  CASE action.op = Grant -> (action.lease :> [ttl |-> action.ttl, renewals |-> 0, keys |-> {}]) @@ leases
-    [] action.op = Renew -> [leases EXCEPT ![action.lease].renewals = @ + 1]
-    [] action.op \in {Revoke, Expire} -> [lease \in (DOMAIN leases) \ {action.lease} |-> leases[lease]]
-    [] OTHER -> leases
+Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]
 
-Forget(store, revision) ==
-  [store EXCEPT !.compacted = revision,
-                !.history = SubSeq(@, revision - store.compacted + 1, Len(@))]
+Detached(leases, effect) ==
+  IF DOMAIN leases = {} THEN leases
+  ELSE LET keys == DOMAIN effect.found
+           concerned == {effect.found[key].lease : key \in keys} \ {0}
+       IN [lease \in concerned |-> [leases[lease] EXCEPT !.keys = @ \ keys]] @@ leases
 
-\* Applies `actions` in order. For each key, `changes` accumulates its content before the first action and after the
-\* last.
-RECURSIVE Perform(_, _, _, _, _)
-Perform(store, actions, revision, changes, results) ==
-  IF actions = <<>> THEN [store |-> store, changes |-> changes, results |-> results]
-  ELSE LET action == Head(actions)
-           found == Found(store, action)
-           written == Written(action, found, revision)
-           changed == [key \in DOMAIN written |->
-                         [before |-> IF key \in DOMAIN changes THEN changes[key].before ELSE Lookup(found, key),
-                          after |-> written[key]]]
-           leases == Leases(Attached(store.leases, found, written), action)
-           after == [store EXCEPT !.keys = Updated(@, action, written), !.leases = leases]
-           \* The keys deleted with a lease are not reported. Because `found` is evaluated on every path, the generated
-           \* code can update the store in place.
-           told == IF DOMAIN found = {} \/ action.op \in {Revoke, Expire} THEN Nothing ELSE found
-       IN Perform(IF action.op = Compact THEN Forget(after, action.revision) ELSE after, Tail(actions), revision,
-                  changed @@ changes, Append(results, told))
+Moved(leases, key, from, to) ==
+  LET detached == IF from = 0 THEN leases ELSE [leases EXCEPT ![from].keys = @ \ {key}]
+  IN IF to = 0 THEN detached ELSE [detached EXCEPT ![to].keys = @ \cup {key}]
 
-\* The empty command. A command with `reads` set is read-only, and is served without a log entry.
-NoCommand == [reads |-> FALSE, conditions |-> <<>>, then |-> <<>>, otherwise |-> <<>>]
-Do(action) == [NoCommand EXCEPT !.reads = action.op = Get, !.then = <<action>>]
+Stored(store, key, change) ==
+  [store EXCEPT !.keys = (key :> change.after) @@ @,
+                !.leases = IF change.before.lease = change.after.lease THEN @
+                           ELSE Moved(@, key, change.before.lease, change.after.lease),
+                !.live = @ + change.after.size - change.before.size]
 
-\* The outcome of a command: `met` if its conditions held, `possible` if its actions could be applied, the resulting
-\* revision, and for each action the previous contents of its keys.
-\* @typeAlias: outcome = { met: Bool, possible: Bool, revision: Int, results: Seq(Str -> $content) };
-\* @type: $outcome;
-NoOutcome == [met |-> FALSE, possible |-> FALSE, revision |-> 0, results |-> <<>>]
+Removed(store, effect) == [store EXCEPT !.keys = Without(@, DOMAIN effect.found), !.live = @ - effect.size]
 
-\* Runs a command, and returns the new store and the command's outcome.
+RECURSIVE HistorySize(_, _, _)
+HistorySize(deltas, from, to) ==
+  IF from = to THEN deltas[from].size
+  ELSE HistorySize(deltas, from, Middle(from, to)) + HistorySize(deltas, Middle(from, to) + 1, to)
+
+WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]
+
+\* Compacts the `count` oldest revisions of the history, at least one.
+Forget(store, count, released) ==
+  LET steps == IF released THEN <<>> ELSE store.history[count].steps
+  IN [store EXCEPT !.compacted = @ + count,
+                   !.boundary = [steps |-> [i \in 1..Len(steps) |-> WithoutPast(steps[i])], size |-> 0],
+                   !.past = @ - HistorySize(store.history, 1, count),
+                   !.history = SubSeq(@, count + 1, Len(@))]
+
+\* The store after `action`.
+Applied(store, action, effect, released) ==
+  CASE action.op = Put -> Stored(store, action.key, effect.changed[action.key])
+    [] action.op = Delete -> Removed([store EXCEPT !.leases = Detached(@, effect)], effect)
+    [] action.op \in {Revoke, Expire} -> Removed([store EXCEPT !.leases = Without(@, {action.lease})], effect)
+    [] action.op = Grant ->
+         LET grant == IF released THEN 0 ELSE store.serial + 1
+             lease == [ttl |-> action.ttl, renewals |-> 0, grant |-> grant, keys |-> {}]
+         IN [store EXCEPT !.leases = (action.lease :> lease) @@ @, !.serial = IF released THEN @ ELSE grant]
+    [] action.op = Renew -> [store EXCEPT !.leases[action.lease].renewals = @ + 1]
+    [] action.op = Compact -> Forget(store, action.revision - store.compacted, released)
+    [] action.op = SetMeta ->
+         [store EXCEPT !.meta = (action.name :> [version |-> store.serial + 1, value |-> action.value]) @@ @,
+                       !.serial = @ + 1]
+    [] action.op = DeleteMeta -> [store EXCEPT !.meta = Without(@, {action.name})]
+    [] action.op = Configure -> [store EXCEPT !.historyLimit = action.history, !.quota = action.quota]
+    [] OTHER -> store
+
+\* The revision `delta` with the changes of one more action. A `released` command has a single step, with each key's
+\* content before the first action and after the last.
+Extended(delta, effect, released) ==
+  IF DOMAIN effect.changed = {} THEN delta
+  ELSE IF released /\ delta.steps # <<>>
+  THEN LET earlier == delta.steps[1]
+           changed == effect.changed
+           all == [key \in DOMAIN changed |->
+                     IF key \in DOMAIN earlier THEN [earlier[key] EXCEPT !.after = changed[key].after]
+                     ELSE changed[key]]
+                  @@ earlier
+       IN [steps |-> <<all>>, size |-> TotalSize([key \in DOMAIN all |-> all[key].before])]
+  ELSE [steps |-> Append(delta.steps, effect.changed), size |-> delta.size + effect.size]
+
+\* The result of an action: the number of keys that it found, and their previous contents if it reports them.
+\* @typeAlias: actionResult = { count: Int, found: BLOB -> $content };
+\* @type: $actionResult;
+NoResult == [count |-> 0, found |-> Nothing]
+
+\* Applies one action. `progress` holds the revision in the making, the results so far and their size.
+Perform(store, progress, action, released) ==
+  LET effect == Effect(store, action)
+      reports == action.op = Get \/ (action.op \in {Put, Delete} /\ action.reports)
+      result == IF action.op \in {Revoke, Expire} THEN NoResult
+                ELSE [count |-> Cardinality(DOMAIN effect.found), found |-> IF reports THEN effect.found ELSE Nothing]
+  IN [store |-> Applied(store, action, effect, released),
+      progress |-> [delta |-> Extended(progress.delta, effect, released),
+                    results |-> Append(progress.results, result),
+                    size |-> IF reports THEN progress.size + effect.size ELSE progress.size]]
+
+RECURSIVE PerformAll(_, _, _, _, _, _)
+PerformAll(store, progress, actions, from, to, released) ==
+  IF from > to THEN [store |-> store, progress |-> progress]
+  ELSE IF from = to THEN Perform(store, progress, actions[from], released)
+  ELSE LET half == PerformAll(store, progress, actions, from, Middle(from, to), released)
+       IN PerformAll(half.store, half.progress, actions, Middle(from, to) + 1, to, released)
+
+\* Trims the history in small batches, which costs less than one revision at a time and keeps each pause short.
+Trimmed(store, released) ==
+  LET excess == Len(store.history) - store.historyLimit
+  IN IF excess > store.historyLimit \div 16 /\ store.historyLimit # Unchecked THEN Forget(store, excess, released)
+     ELSE store
+
+\* The empty command.
+\*
+\* - A command with `reads` set is read-only, and is served without a log entry.
+\* - `nested` holds the transactions to which `Nest` actions refer. Each may refer only to earlier ones.
+\* - `guards` lists entries of `meta` with the versions that they must have, whatever the conditions say.
+\* - `size` is the number of bytes that the command takes, approximately.
+\* - `released` marks a log entry that an earlier release wrote. Its effect must equal the conversion of the effect that
+\*   it had in that release, because servers migrate snapshots of different positions in the log.
+NoCommand ==
+  [reads |-> FALSE, conditions |-> <<>>, then |-> <<>>, otherwise |-> <<>>, nested |-> <<>>, guards |-> <<>>,
+   size |-> 0, released |-> FALSE]
+
+\* The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
+\* why it was not applied, the resulting revision, the result of each action, and the size of the results.
+NoOutcome == [met |-> FALSE, nested |-> <<>>, failure |-> Refused, revision |-> 0, results |-> <<>>, size |-> 0]
+
+\* Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
+\* store before the command.
 Run(store, command) ==
-  LET met == \A i \in 1..Len(command.conditions) : IsMet(store.keys, command.conditions[i])
-      actions == IF met THEN command.then ELSE command.otherwise
-      possible == ArePossible(store, actions)
-      next == Revision(store) + 1
-      done == Perform(store, IF possible THEN actions ELSE <<>>, next, NoChanges, <<>>)
-      after == IF DOMAIN done.changes = {} THEN done.store
-               ELSE [done.store EXCEPT !.history = Append(@, done.changes)]
-      revision == Revision(after)
-      \* Trim the history in small batches, which costs less than trimming one revision at a time and keeps each pause
-      \* short.
-      isLong == Len(after.history) > History + History \div 16
-  IN [store |-> IF isLong THEN Forget(after, revision - History) ELSE after,
-      outcome |-> [met |-> met, possible |-> possible, revision |-> revision, results |-> done.results]]
+  LET met == AreMet(store.keys, command.conditions)
+      nested == [i \in 1..Len(command.nested) |-> AreMet(store.keys, command.nested[i].conditions)]
+      branch == IF met THEN command.then ELSE command.otherwise
+      actions == IF command.nested = <<>> THEN branch ELSE Flattened(command.nested, nested, branch, 1, Len(branch))
+      failure == Failure(store, actions, command.guards, command.size)
+      done == PerformAll(store, [delta |-> NoDelta, results |-> <<>>, size |-> 0],
+                         actions, 1, IF failure = None THEN Len(actions) ELSE 0, command.released)
+      delta == done.progress.delta
+      after == IF delta.steps = <<>> THEN done.store
+               ELSE [done.store EXCEPT !.history = Append(@, delta), !.past = @ + delta.size]
+      outcome == [met |-> met, nested |-> nested, revision |-> Revision(after), results |-> done.progress.results,
+                  size |-> done.progress.size,
+                  failure |-> IF command.released /\ failure # None THEN Refused ELSE failure]
+  IN [store |-> Trimmed(after, command.released), outcome |-> outcome]
 
+-----------------------------------------------------------------------------
 \* The state machine: the store, and a session table with each client's last request number and outcome. The table has
 \* two generations. When the younger one is full, the older one is evicted. `since` is the log index at which the
-\* younger one began. A command applied before index `forgotten` may belong to an evicted session.
+\* younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
+\* large outcomes from the oldest on, and `bulk` is the sum of their sizes.
 NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]
 NewMachine ==
-  [store |-> NewStore, younger |-> NoSessions, older |-> NoSessions, since |-> 0, forgotten |-> 0]
+  [store |-> NewStore, younger |-> NoSessions, older |-> NoSessions, since |-> 0, forgotten |-> 0, bulky |-> <<>>,
+   bulk |-> 0]
 
 Session(machine, client) ==
   CASE client \in DOMAIN machine.younger -> machine.younger[client]
@@ -203,6 +390,34 @@ Remember(machine, index, client, session) ==
   ELSE [machine EXCEPT !.younger = client :> session, !.older = machine.younger, !.since = index,
                        !.forgotten = machine.since]
 
+\* An outcome is large above `SmallOutcome` bytes. Large outcomes lose their results once they exceed `MaxBulk` bytes
+\* together, but not during the next `Grace` log entries, within which the server sends its first reply.
+SmallOutcome == 1024
+MaxBulk == 16777216
+Grace == 256
+
+Stripped(sessions, client, number) ==
+  IF client \in DOMAIN sessions /\ sessions[client].number = number
+  THEN [sessions EXCEPT ![client].outcome = [NoOutcome EXCEPT !.failure = Evicted]]
+  ELSE sessions
+
+\* Discards the results of the oldest large outcome, if that is due.
+Lightened(machine, index) ==
+  IF machine.bulk > MaxBulk /\ Head(machine.bulky).index + Grace < index
+  THEN LET largeOutcome == Head(machine.bulky)
+       IN [machine EXCEPT !.bulky = Tail(@), !.bulk = @ - largeOutcome.size,
+                          !.younger = Stripped(@, largeOutcome.client, largeOutcome.number),
+                          !.older = Stripped(@, largeOutcome.client, largeOutcome.number)]
+  ELSE machine
+
+\* Accounts for an outcome of `size` bytes. Two outcomes can leave for each that arrives, so an excess shrinks.
+Weighed(machine, index, request, size) ==
+  LET lighter == Lightened(Lightened(machine, index), index)
+  IN IF size <= SmallOutcome THEN lighter
+     ELSE [lighter EXCEPT !.bulk = @ + size,
+                          !.bulky = Append(@, [client |-> request.client, number |-> request.number, index |-> index,
+                                               size |-> size])]
+
 \* A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
 \* `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
 NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]
@@ -214,10 +429,90 @@ CarryOut(machine, index, request) ==
   IF request.client = Nobody \/ IsDone(machine, request) \/ request.seen < machine.forgotten THEN machine
   ELSE LET done == Run(machine.store, request.command)
            after == [machine EXCEPT !.store = done.store]
-       IN Remember(after, index, request.client, [number |-> request.number, outcome |-> done.outcome])
+           weighed == Weighed(after, index, request, done.outcome.size)
+       IN Remember(weighed, index, request.client, [number |-> request.number, outcome |-> done.outcome])
 
 RECURSIVE CarryOutAll(_, _, _)
 CarryOutAll(machine, index, entries) ==
   IF entries = <<>> THEN machine
   ELSE CarryOutAll(CarryOut(machine, index, Head(entries).request), index + 1, Tail(entries))
+
+-----------------------------------------------------------------------------
+\* The rest of this module serves model checking.
+
+\* The substitutes for the constants `Between` and `TotalSize`.
+Listed == <<"none", "k", "l", "v">>
+Place(key) == CHOOSE i \in 1..Len(Listed) : Listed[i] = ToString(key)
+BetweenListed(f, from, to) ==
+  [key \in {key \in DOMAIN f : Place(from) <= Place(key) /\ (to = NoBlob \/ Place(key) < Place(to))} |-> f[key]]
+
+RECURSIVE TotalSizeRecursive(_)
+TotalSizeRecursive(f) ==
+  IF DOMAIN f = {} THEN 0
+  ELSE LET size == CHOOSE size \in {f[key].size : key \in DOMAIN f} : \A key \in DOMAIN f : size <= f[key].size
+           keys == {key \in DOMAIN f : f[key].size = size}
+       IN size * Cardinality(keys) + TotalSizeRecursive(Without(f, keys))
+
+DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]
+Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]
+PutOf(key, value, lease) ==
+  [op |-> Put, key |-> key, value |-> value, lease |-> lease, size |-> 1, keepsValue |-> FALSE, keepsLease |-> FALSE,
+   reports |-> TRUE]
+
+\* The commands of one kind. `Swap` is a compare-and-swap, and the other kinds are named after their main action.
+Swap == "swap"
+
+Workload(kind, keys, values) ==
+  CASE kind = Put -> {Do(PutOf(key, value, 0)) : key \in keys, value \in values}
+    [] kind = Get -> {Do([op |-> Get, from |-> key, to |-> key]) : key \in keys}
+    [] kind = Delete -> {Do([op |-> Delete, from |-> key, to |-> key, reports |-> TRUE]) : key \in keys}
+    [] kind = Swap ->
+         {[DoAll(<<PutOf(key, key, 0)>>) EXCEPT
+             !.conditions = <<[from |-> key, to |-> key, part |-> "value", relation |-> "equal", value |-> value,
+                               number |-> 0]>>,
+             !.otherwise = <<PutOf(key, value, 0)>>] : key \in keys, value \in values}
+    [] kind = Nest ->
+         {[DoAll(<<[op |-> Nest, index |-> 1], [op |-> Require, revision |-> 2], PutOf(key, key, 0)>>) EXCEPT
+             !.released = released,
+             !.nested = <<[conditions |-> <<[from |-> key, to |-> NoBlob, part |-> "lease", relation |-> "equal",
+                                             value |-> NoBlob, number |-> 0]>>,
+                           then |-> <<[op |-> Delete, from |-> key, to |-> NoBlob, reports |-> FALSE]>>,
+                           otherwise |-> <<[PutOf(key, key, 0) EXCEPT !.keepsValue = TRUE, !.keepsLease = TRUE]>>]>>]
+            : key \in keys, released \in BOOLEAN}
+    [] kind = Grant ->
+         {Do([op |-> Grant, lease |-> 1, ttl |-> 1]), Do([op |-> Renew, lease |-> 1]), Do([op |-> Revoke, lease |-> 1]),
+          Do([op |-> Expire, lease |-> 1, renewals |-> 0, grant |-> 1]),
+          DoAll(<<[op |-> Revoke, lease |-> 1], [op |-> Revoke, lease |-> 1]>>)}
+           \cup {Do(PutOf(key, key, 1)) : key \in keys}
+    [] kind = Compact -> {Do([op |-> Compact, revision |-> revision]) : revision \in 1..3}
+    [] kind = Configure ->
+         {Do([op |-> Configure, history |-> Unchecked, quota |-> 2]),
+          [DoAll(<<>>) EXCEPT !.guards = <<[name |-> NoSpaceAlarm, version |-> 1]>>],
+          Do([op |-> DeleteMeta, name |-> NoSpaceAlarm, version |-> Unchecked])}
+           \cup {Do([op |-> SetMeta, name |-> NoSpaceAlarm, version |-> 0, value |-> value]) : value \in values}
+
+RECURSIVE AllSteps(_)
+AllSteps(deltas) == IF deltas = <<>> THEN <<>> ELSE Head(deltas).steps \o AllSteps(Tail(deltas))
+
+RECURSIVE ReplacedSize(_)
+ReplacedSize(steps) ==
+  IF steps = <<>> THEN 0
+  ELSE TotalSize([key \in DOMAIN Head(steps) |-> Head(steps)[key].before]) + ReplacedSize(Tail(steps))
+
+\* The store's internal consistency: keys and leases refer to each other, each change in the history leads to a later
+\* change or to the key's current content, and the sizes add up.
+IsSound(store) ==
+  LET past == AllSteps(store.history)
+  IN /\ \A key \in DOMAIN store.keys :
+          LET lease == store.keys[key].lease
+          IN lease # 0 => lease \in DOMAIN store.leases /\ key \in store.leases[lease].keys
+     /\ \A lease \in DOMAIN store.leases :
+          /\ \A key \in store.leases[lease].keys : store.keys[key].lease = lease
+          /\ store.leases[lease].grant <= store.serial
+     /\ \A i \in 1..Len(past) : \A key \in DOMAIN past[i] :
+          LET later == {j \in (i + 1)..Len(past) : key \in DOMAIN past[j]}
+          IN past[i][key].after = IF later = {} THEN Lookup(store.keys, key)
+                                  ELSE past[CHOOSE j \in later : \A other \in later : j <= other][key].before
+     /\ store.live = TotalSize(store.keys)
+     /\ store.past = ReplacedSize(past)
 ==============================================================================

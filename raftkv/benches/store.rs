@@ -8,9 +8,10 @@
 use std::time::{Duration, Instant};
 
 use mimalloc::MiMalloc;
-use mpcal_runtime::value::{Seq, Str};
+use mpcal_runtime::value::Seq;
 use raftkv::config::constants;
-use raftkv::raft::{Action, Command, Entry, Request};
+use raftkv::raft::{Entry, Request};
+use raftkv::store;
 
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
@@ -23,9 +24,8 @@ const COMMANDS: i64 = 100_000;
 /// Returns a log entry with a put to `key`. The clients take turns, so `index` determines the client and its request
 /// number.
 fn entry(index: i64, key: i64) -> Entry {
-    let action = Action::Put { key: Str::from(format!("key-{key:08}")), value: Str::from("x".repeat(100)), lease: 0 };
-    let (conditions, otherwise) = (Seq::new(), Seq::new());
-    let command = Command { reads: false, conditions, then: [action].into_iter().collect(), otherwise };
+    let (key, value) = (store::blob(format!("key-{key:08}").as_bytes()), store::blob(&[b'x'; 100]));
+    let command = store::single(store::put(key, value, 0));
     let (client, number, seen) = (1 + index % CLIENTS, 1 + index / CLIENTS, (index - CLIENTS).max(0));
     Entry { request: Request { client, number, seen, command }, term: 1, members: Default::default() }
 }

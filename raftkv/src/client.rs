@@ -38,12 +38,15 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use self::directory::Directory;
+use crate::compat::{to_current, to_released};
+use crate::model::{Action, Command, Content, Outcome};
 use crate::raft::{
-    self, Action, Answered, Asked, ClientParameters, Command, Constants, Content, Outcome, Queued, Reply, ReplyRecord,
-    Report, Request, Sometimes,
+    self, Answered, Asked, ClientParameters, Constants, Queued, Reply, ReplyRecord, Report, Request, Sometimes,
 };
-use crate::wire::{self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME};
-use crate::{defaults, network, text};
+use crate::wire::{
+    self, AnyRequest, AnyResponse, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME,
+};
+use crate::{defaults, network, store, text};
 
 pub use self::watch::{Event, Watcher};
 
@@ -62,7 +65,7 @@ impl Sometimes for Timer {}
 
 /// Passes the application's commands to the client's retry logic. The model describes this input with its `Asked`
 /// mapping macro.
-impl Asked for Input<Command> {}
+impl Asked for Input<raft::Command> {}
 
 /// Passes the result of each command from the client's retry logic back to the application. The model describes this
 /// output with its `Answered` mapping macro.
@@ -80,7 +83,9 @@ const MAX_REQUESTS: usize = 4096;
 /// at a time, so it only gets several replies if it has resent its request.
 const MAX_REPLIES: usize = 64;
 /// The maximum total size of the keys and values in one command, in bytes.
-pub const MAX_SIZE: usize = MAX_FRAME / 2;
+pub const MAX_SIZE: usize = 1536 << 10;
+// A byte takes up to two bytes in a frame.
+const _: () = assert!(2 * MAX_SIZE < MAX_FRAME);
 
 /// An error returned by [`Client`] or [`Watcher`].
 #[derive(Debug, thiserror::Error)]
@@ -137,7 +142,7 @@ pub struct Client {
 /// A routing table that delivers the servers' replies to the client sessions in this process. It maps each session id
 /// to that session's reply queue.
 #[derive(Default)]
-pub(crate) struct SessionRoutes(Mutex<HashMap<i64, InputSender<ReplyRecord>>>);
+pub(crate) struct SessionRoutes(Mutex<HashMap<i64, InputSender<ReplyRecord>>>, std::sync::OnceLock<()>);
 
 impl SessionRoutes {
     /// Passes a server's `reply` to the client session that it is addressed to. Drops the reply if no such session runs
@@ -154,7 +159,7 @@ impl SessionRoutes {
 /// code generated from the `Client` archetype of the MPCal model. Dropping the session stops that code.
 struct ClientSession {
     id: i64,
-    commands: InputSender<Command>,
+    commands: InputSender<raft::Command>,
     reports: OutputReceiver<Report>,
     routes: Arc<SessionRoutes>,
     _node: Node,
@@ -166,7 +171,7 @@ impl ClientSession {
     ///
     /// Takes `self` by value so that cancelling the call drops the session. If the session were reused after a
     /// cancelled call, its next command could receive the cancelled command's result.
-    async fn call(self, command: Command) -> (Self, Report) {
+    async fn call(self, command: raft::Command) -> (Self, Report) {
         self.commands.send(command).await;
         let report = self.reports.receive().await;
         (self, report)
@@ -255,6 +260,7 @@ impl Client {
     pub(crate) fn with_local_server(mut self, server: i64, requests: Output<Request>) -> (Self, Arc<SessionRoutes>) {
         self.requests.insert(server, requests);
         let routes = self.routes.clone();
+        routes.1.get_or_init(|| ());
         (self, routes)
     }
 
@@ -316,20 +322,25 @@ impl Client {
         if size(&command) > MAX_SIZE || !wire::is_within_action_limit(&command) {
             return Err(Error::TooLarge);
         }
+        Ok(to_released::outcome(&self.run_current(to_current::command(&command)).await?))
+    }
+
+    /// Runs a command of the current model like [`run`](Self::run).
+    pub(crate) async fn run_current(&self, command: raft::Command) -> Result<raft::Outcome, Error> {
         let called = async {
             let idle = self.idle.lock().pop();
             let session = match idle {
                 Some(session) => session,
                 // An empty read gives the new session a recent log index, so that the servers do not mistake it for an
                 // evicted session.
-                None => self.new_session()?.call(empty_read()).await.0,
+                None => self.new_session()?.call(store::empty_read()).await.0,
             };
             let (session, report) = session.call(command).await;
             self.idle.lock().push(session);
             Ok(report)
         };
         let report: Report = host::timeout(self.timeout, called).await.map_err(|_| Error::TimedOut)??;
-        if report.known {
+        if report.known && report.outcome.failure != raft::Failure::Evicted {
             Ok(report.outcome)
         } else {
             Err(Error::Forgotten)
@@ -379,19 +390,16 @@ fn entry(content: &Content) -> Entry {
     Entry { value: text::decode_lossy(&content.value), version: content.version }
 }
 
-/// Returns a read-only command with no actions. Running it is a way to learn the store's current revision.
-pub(crate) fn empty_read() -> Command {
-    Command { reads: true, conditions: Seq::new(), then: Seq::new(), otherwise: Seq::new() }
-}
-
-/// Returns the total length of the keys and values in `command`, which approximates its encoded size.
+/// Returns the total length of the keys and values in `command`, in bytes.
 fn size(command: &Command) -> usize {
+    // A character above U+007F stands for one byte, and takes two in a frame.
+    let length = |text: &Str| text.chars().count().max(text.len().div_ceil(2));
     let action = |action: &Action| match action {
-        Action::Put { key, value, .. } => key.len() + value.len(),
-        Action::Get { from, to } | Action::Delete { from, to } => from.len() + to.len(),
+        Action::Put { key, value, .. } => length(key) + length(value),
+        Action::Get { from, to } | Action::Delete { from, to } => length(from) + length(to),
         _ => 0,
     };
-    let conditions = command.conditions.iter().map(|c| c.key.len() + c.value.len());
+    let conditions = command.conditions.iter().map(|c| length(&c.key) + length(&c.value));
     conditions.chain(command.then.iter().chain(command.otherwise.iter()).map(action)).sum()
 }
 
@@ -432,7 +440,7 @@ async fn run_connection(
                 let ended = tokio::select! {
                     biased;
                     result = read_replies(reader, &routes, &waiting_since) => result,
-                    written = write_requests(writer, first, &outgoing, &waiting_since) => written,
+                    written = write_requests(writer, first, &outgoing, &waiting_since, &routes) => written,
                 };
                 tracing::debug!(server, ?ended, "connection to the server closed");
             }
@@ -456,8 +464,10 @@ async fn read_replies(mut reader: Reader, routes: &SessionRoutes, waiting_since:
         match host::timeout(RECONNECT_TIMEOUT / 4, reader.next()).await {
             Ok(response) => {
                 *waiting_since.lock() = None;
-                if let ServerResponse::Reply(reply) = response? {
-                    routes.deliver(reply);
+                match response? {
+                    AnyResponse::Reply(reply) => routes.deliver(to_current::reply(&reply)),
+                    AnyResponse::Current(reply) => routes.deliver(reply),
+                    AnyResponse::News(..) | AnyResponse::Compacted(_) | AnyResponse::Status(_) => {}
                 }
             }
             // Part of a large reply has arrived, so the server is alive.
@@ -480,13 +490,18 @@ async fn write_requests(
     first: Request,
     outgoing: &OutputReceiver<Request>,
     waiting_since: &WaitingSince,
+    routes: &SessionRoutes,
 ) -> io::Result<()> {
+    let encode = |request| match routes.1.get() {
+        Some(()) => AnyRequest::Current(request),
+        None => AnyRequest::Request(to_released::request(&request)),
+    };
     let mut next = first;
     loop {
         waiting_since.lock().get_or_insert_with(host::now);
-        writer.add(&ClientRequest::Request(next)).await?;
+        writer.add(&encode(next)).await?;
         while let Some(more) = outgoing.try_receive() {
-            writer.add(&ClientRequest::Request(more)).await?;
+            writer.add(&encode(more)).await?;
         }
         writer.flush().await?;
         next = outgoing.receive().await;

@@ -124,9 +124,10 @@ impl Cluster {
         let wal = self.directory(id).join("log");
         let config = WalConfig { schema: SCHEMA, ..WalConfig::default() };
         let wal = Wal::open(&wal, &config).with_context(|| format!("cannot open {}", wal.display()))?;
+        crate::compat::migration::register(&wal, constants.history)?;
         let config = MailboxConfig {
             delivery: Delivery::Relaxed,
-            model: crate::compat::identity(&constants),
+            model: constants.production_identity(),
             max_frame: MAX_MESSAGE,
             secret: self.secret.clone(),
             tls: self.tls.clone(),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure, Context, Result};
 use raftkv::client::{Client, Entry, Error};
 use raftkv::config;
-use raftkv::raft::Wish;
+use raftkv::model::Wish;
 use raftkv::wire::{ClientRequest, Status};
 use serde_json::json;
 use tokio::time::{sleep, timeout};

@@ -1,6 +1,7 @@
 //! The values of the model's constants in a deployment, shared by servers and clients.
 
 use crate::raft::Constants;
+use crate::store;
 
 /// The maximum number of log entries that the leader sends to a follower without an acknowledgement.
 ///
@@ -27,6 +28,6 @@ pub fn constants(servers: usize, keep: i64) -> Constants {
     let num_clients = 0;
     let (pre_vote, lease_reads, window, batch) = (true, false, WINDOW, BATCH);
     let (history, sessions) = (HISTORY, SESSIONS);
-    let checked = Constants::checked(|keys, from, to| Ok(keys.between(from, to)));
+    let checked = Constants::checked(store::between, store::total_size);
     Constants { num_servers, num_clients, pre_vote, lease_reads, window, batch, keep, history, sessions, ..checked }
 }

@@ -19,11 +19,12 @@ pub mod network;
 mod read_lease;
 pub mod settings;
 mod state;
+pub mod store;
 pub mod text;
 mod topology;
 pub mod wire;
 
-pub use self::raft as model;
+pub use self::compat::model;
 
 /// The code generated from `raftkv.tla` and `store.tla`.
 #[allow(unnameable_types, unreachable_pub, reason = "generated code")]

@@ -1,12 +1,16 @@
 //! Read access to this server's applied state and its revision history, without contacting other servers.
 
+mod past;
+
 use std::future::Future;
+use std::sync::Arc;
 
 use mpcal_runtime::resource::Shared;
-use mpcal_runtime::value::{Function, Str};
 use tokio::sync::watch;
 
-use crate::raft::{Change, Content, Machine, Store};
+pub(crate) use self::past::{PastIndex, View};
+use crate::raft::{Blob, Change, Delta, Machine, Store};
+use crate::store::KeyRange;
 
 /// Read access to this server's copy of the key-value store, with a way to wait for changes. The copy may lag behind
 /// the leader's.
@@ -16,6 +20,7 @@ pub(crate) struct LocalStore {
     /// The channel that signals each change of the store. A separate task sends the signals, so that waking all
     /// watchers does not slow down the Raft server's steps.
     changes: watch::Receiver<()>,
+    past: Arc<PastIndex>,
 }
 
 impl LocalStore {
@@ -33,11 +38,17 @@ impl LocalStore {
                 changed.send_replace(());
             }
         };
-        (Self { machine, changes }, follow)
+        (Self { machine, changes, past: Arc::default() }, follow)
     }
 
     pub(crate) fn now(&self) -> Store {
         self.machine.load().store
+    }
+
+    /// Returns the keys in `range` as they were at `revision`, which must be between the compacted and the current
+    /// revision of `store`.
+    pub(crate) fn view<'s>(&self, store: &'s Store, range: &'s KeyRange, revision: i64) -> View<'s> {
+        self.past.view(store, range, revision)
     }
 
     /// Waits until the state has changed since the previous call.
@@ -75,34 +86,27 @@ pub(crate) fn revision(store: &Store) -> i64 {
     store.compacted + store.history.len() as i64
 }
 
-/// Returns the changes that the store's revision number `revision` made to the keys in `from..to`. If `from == to`, the
-/// range is that single key.
-///
-/// Returns `None` if the revision has been compacted or does not exist yet.
-pub(crate) fn changes<'s>(
-    store: &'s Store,
-    revision: i64,
-    from: &'s Str,
-    to: &'s Str,
-) -> Option<impl Iterator<Item = (Str, &'s Change)>> {
-    let changes = store.history.at(revision - store.compacted).ok()?;
-    let one = if from == to { changes.get(from) } else { None };
-    let several = (from != to).then(|| changes.iter().filter(move |(key, _)| from <= key && key < to));
-    Some(one.map(|change| (from.clone(), change)).into_iter().chain(several.into_iter().flatten()))
+/// Returns the size of the keys, the values and the history of `store`, in bytes. The quota limits this size.
+pub(crate) fn size(store: &Store) -> i64 {
+    store.live + store.past
 }
 
-/// Returns the contents of a key range at `revision`, which must not be compacted, by undoing all later changes.
+/// Returns the first revision whose changes `store` retains.
 ///
-/// Keys that did not exist at that revision may be included with version 0.
-pub(crate) fn range_at_revision(store: &Store, from: &Str, to: &Str, revision: i64) -> Function<Str, Content> {
-    let mut keys = match store.keys.get(from) {
-        Some(content) if from == to => Function::from_iter([(from.clone(), content.clone())]),
-        _ => store.keys.between(from, to),
-    };
-    for later in (revision + 1..=self::revision(store)).rev() {
-        for (key, change) in changes(store, later, from, to).into_iter().flatten() {
-            keys.insert(key, change.before.clone());
-        }
+/// That is the compacted revision, unless it made no changes or an earlier release discarded them.
+pub(crate) fn first_retained(store: &Store) -> i64 {
+    store.compacted + i64::from(store.boundary.steps.is_empty())
+}
+
+/// Returns the changes that `revision` made, or `None` if the revision has been discarded or does not exist yet.
+pub(crate) fn delta(store: &Store, revision: i64) -> Option<&Delta> {
+    match revision.checked_sub(store.compacted)? {
+        0 => Some(&store.boundary).filter(|boundary| !boundary.steps.is_empty()),
+        index => store.history.at(index).ok(),
     }
-    keys
+}
+
+/// Iterates over the changes to the keys in `range`, in the order of the actions that made them.
+pub(crate) fn changes<'d>(delta: &'d Delta, range: &'d KeyRange) -> impl Iterator<Item = (Blob, &'d Change)> {
+    delta.steps.iter().flat_map(|step| range.select(step))
 }

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use anyhow::{ensure, Result};
 use mpcal_runtime::value::Seq;
-use raftkv::raft::{self, ConditionPart, ConditionRelation};
+use raftkv::model::{self, ConditionPart, ConditionRelation};
 use raftkv::text;
 use serde_json::json;
 
@@ -16,11 +16,11 @@ use crate::NO_SUCH_KEY;
 
 /// A transaction's condition, parsed from text such as `version(key) = 3`.
 #[derive(Clone, Debug)]
-pub(crate) struct Condition(raft::Condition);
+pub(crate) struct Condition(model::Condition);
 
 /// A transaction's action, parsed from text such as `put key value`.
 #[derive(Clone, Debug)]
-pub(crate) struct ActionArgument(raft::Action);
+pub(crate) struct ActionArgument(model::Action);
 
 impl FromStr for Condition {
     type Err = String;
@@ -50,7 +50,7 @@ impl FromStr for Condition {
             ConditionPart::Value => (expected, 0),
             _ => ("", expected.parse().map_err(|_| format!("`{expected}` is not a number"))?),
         };
-        Ok(Self(raft::Condition { key: text::encode(key.trim()), part, relation, value: text::encode(value), number }))
+        Ok(Self(model::Condition { key: text::encode(key.trim()), part, relation, value: text::encode(value), number }))
     }
 }
 
@@ -67,10 +67,10 @@ impl FromStr for ActionArgument {
         Ok(Self(match verb {
             "put" => {
                 let (key, value) = rest.split_once(' ').ok_or("`put` takes a key and a value")?;
-                raft::Action::Put { key: text::encode(key), value: text::encode(value.trim_start()), lease: 0 }
+                model::Action::Put { key: text::encode(key), value: text::encode(value.trim_start()), lease: 0 }
             }
-            "get" => raft::Action::Get { from: one()?, to: one()? },
-            "delete" => raft::Action::Delete { from: one()?, to: one()? },
+            "get" => model::Action::Get { from: one()?, to: one()? },
+            "delete" => model::Action::Delete { from: one()?, to: one()? },
             _ => return Err(format!("unknown action `{verb}`: expected `put`, `get` or `delete`")),
         }))
     }
@@ -90,9 +90,9 @@ pub(crate) async fn run(
     );
     let actions = |list: Vec<ActionArgument>| list.into_iter().map(|action| action.0).collect::<Seq<_>>();
     let (then, otherwise) = (actions(then), actions(otherwise));
-    let reads = then.iter().chain(otherwise.iter()).all(|action| matches!(action, raft::Action::Get { .. }));
+    let reads = then.iter().chain(otherwise.iter()).all(|action| matches!(action, model::Action::Get { .. }));
     let conditions = conditions.into_iter().map(|condition| condition.0).collect();
-    let command = raft::Command { reads, conditions, then, otherwise };
+    let command = model::Command { reads, conditions, then, otherwise };
     let outcome = client(connection).await?.run(command.clone()).await?;
     let found: Vec<_> = outcome.results.iter().map(|found| found.iter().next()).collect();
     if connection.json {
@@ -108,10 +108,10 @@ pub(crate) async fn run(
         let done = if outcome.met { &command.then } else { &command.otherwise };
         for (action, found) in done.iter().zip(found) {
             match (action, found) {
-                (raft::Action::Get { .. }, Some((key, content))) => {
+                (model::Action::Get { .. }, Some((key, content))) => {
                     say!("{} is {}", text::decode_lossy(&key), text::decode_lossy(&content.value))
                 }
-                (raft::Action::Get { from, .. }, None) => say!("{} does not exist", text::decode_lossy(from)),
+                (model::Action::Get { from, .. }, None) => say!("{} does not exist", text::decode_lossy(from)),
                 (_, Some((key, content))) => {
                     say!("{} was {}", text::decode_lossy(&key), text::decode_lossy(&content.value))
                 }
@@ -135,7 +135,7 @@ mod tests {
             assert!(wrong.parse::<Condition>().is_err(), "{wrong}");
         }
         let ActionArgument(action) = "put a  b c".parse().expect("the action is valid");
-        assert_eq!(action, raft::Action::Put { key: "a".into(), value: "b c".into(), lease: 0 });
+        assert_eq!(action, model::Action::Put { key: "a".into(), value: "b c".into(), lease: 0 });
         for wrong in ["", "put", "put a", "get", "get a b", "drop a"] {
             assert!(wrong.parse::<ActionArgument>().is_err(), "{wrong}");
         }

@@ -30,7 +30,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_util::bytes::Bytes;
 use tokio_util::codec::{FramedRead, FramedWrite, LengthDelimitedCodec};
 
-use crate::raft::{Change, Command, ReplyRecord, Request, Wish};
+use crate::model::{Change, Command, ReplyRecord, Request, Wish};
+use crate::raft;
 
 /// The version of this protocol.
 const VERSION: u16 = 1;
@@ -40,7 +41,7 @@ const VERSION_WITH_MACS: u16 = 2;
 /// removing the marker makes the handshake fail.
 const NONCE_MARKER: &[u8] = b"RKV2";
 /// The maximum size of a frame from a client, in bytes.
-pub const MAX_FRAME: usize = 1 << 20;
+pub const MAX_FRAME: usize = 4 << 20;
 /// The maximum size of a frame from a server, in bytes. One response can contain the values of many keys.
 const MAX_RESPONSE_FRAME: usize = 512 << 20;
 /// The maximum length of each list in a command. A command is a transaction with three lists: its conditions, the
@@ -93,6 +94,27 @@ pub enum ClientRequest {
     Transfer,
     /// A request to add another server to the cluster or to remove one. Only the leader acts on it.
     Change(Wish),
+}
+
+/// A [`ClientRequest`] with one more variant, by which a server passes an etcd client's command to the leader.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum AnyRequest {
+    Request(Request),
+    Watch(Watch),
+    Status,
+    Transfer,
+    Change(Wish),
+    Current(raft::Request),
+}
+
+/// A [`ServerResponse`] with one more variant, which answers [`AnyRequest::Current`].
+#[derive(Serialize, Deserialize)]
+pub(crate) enum AnyResponse {
+    Reply(ReplyRecord),
+    News(Vec<(i64, Str, Change)>, i64),
+    Compacted(i64),
+    Status(Status),
+    Current(raft::ReplyRecord),
 }
 
 /// A request for the changes to a range of keys, starting at a given revision.

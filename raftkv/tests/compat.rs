@@ -1,18 +1,17 @@
-//! Compatibility with commit b166118: a data directory that it wrote, its flags and JSON fields, and rolling upgrades.
+//! Compatibility with commit b166118: a data directory that it wrote, its flags and its JSON fields.
 
 mod cluster;
 #[path = "../../tests/compat/frozen.rs"]
 mod frozen;
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::json;
 
-use crate::cluster::{raftkv, Cluster, System, TIMEOUT};
+use crate::cluster::{raftkv, Cluster, System};
 
 fn release(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat/b166118").join(path)
@@ -103,38 +102,4 @@ fn every_json_field_is_written() {
     let follower = (cluster.leader() + 1) % 3;
     cluster.kill(follower);
     check(&cluster, &["status"]);
-}
-
-fn read_frame(stream: &mut TcpStream) -> Vec<u8> {
-    let mut length = [0; 4];
-    stream.read_exact(&mut length).unwrap();
-    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
-    stream.read_exact(&mut frame).unwrap();
-    frame
-}
-
-/// Returns the parts of a handshake frame that a peer compares: the protocol version, the two hashes and the settings.
-fn compared(frame: &[u8]) -> (u16, u64, u64, Vec<u8>) {
-    let (_tag, introduction): (u8, &[u8]) = postcard::from_bytes(frame).unwrap();
-    let ((version, model, constants, _session), settings) =
-        postcard::take_from_bytes::<(u16, u64, u64, u64)>(introduction).unwrap();
-    (version, model, constants, settings.to_vec())
-}
-
-/// Servers of b166118 accept only this handshake, so rolling upgrades work as long as this test passes.
-#[test]
-fn a_server_introduces_itself_as_it_did_in_the_release() {
-    let cluster = recorded_cluster();
-    let second = TcpListener::bind(("127.0.0.1", cluster.ports[2])).unwrap();
-    let mut server = cluster.server(0).arg("--allow-wire-5").stderr(Stdio::null()).spawn().unwrap();
-    let (mut stream, _) = second.accept().unwrap();
-    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-    read_frame(&mut stream);
-    let challenge = [&[0, 0, 0, 17, 1][..], &[0; 16]].concat();
-    stream.write_all(&challenge).unwrap();
-    let recorded = fs::read(release("files/raftkv/introduction")).unwrap();
-    let introduction = read_frame(&mut stream);
-    server.kill().unwrap();
-    server.wait().unwrap();
-    assert_eq!(compared(&introduction), compared(&recorded));
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raftkv::client::Client;
 use raftkv::config;
-use raftkv::raft::Wish;
+use raftkv::model::Wish;
 use raftkv::wire::ClientRequest;
 use serde_json::json;
 

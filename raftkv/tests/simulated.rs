@@ -23,6 +23,7 @@ use raftkv::client::{Client, Error};
 use raftkv::cluster::Cluster;
 use raftkv::config;
 use raftkv::raft::Constants;
+use raftkv::store::blob;
 use raftkv::wire::ClientRequest;
 
 use crate::history::{HistoryEntry, KeyCommand};
@@ -119,7 +120,7 @@ async fn client(
             Err(error) => panic!("the command did not complete: {error}"),
         };
         if let Some((Some(entry), _)) = &returned {
-            observer.lock().acknowledged.insert(entry.value.as_str().into());
+            observer.lock().acknowledged.insert(blob(entry.value.as_bytes()));
         }
         let operation = Operation { client: id, input: command, called, returned };
         history.lock().push(operation);
@@ -131,7 +132,7 @@ async fn writer(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observe
     let client = Client::new(cluster.clients(), None, CLIENT_TIMEOUT);
     for value in (0..).map(|number: u64| number.to_string()).take_while(|_| world.elapsed() < WRITE_DURATION) {
         client.put("key", &value).await?;
-        observer.lock().acknowledged = [value.into()].into();
+        observer.lock().acknowledged = [blob(value.as_bytes())].into();
     }
     world.healed().await;
     client.put("key", "last").await?;

@@ -70,9 +70,29 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
 
     /// Iterates over the entries whose keys are in the half-open range `from..to`.
     pub(crate) fn range<'s>(&'s self, from: &K, to: &'s K) -> impl Iterator<Item = &'s (K, P)> + 's {
-        let (first, at) = self.find(from);
-        let entries = (first..self.chunks.len()).flat_map(|chunk| self.entries(chunk));
-        entries.skip(at.unwrap_or_else(|at| at)).take_while(move |(key, _)| key < to)
+        self.iter_from(from).take_while(move |(key, _)| key < to)
+    }
+
+    /// Returns the chunk and the position in it of the first key that is not less than `key`.
+    fn lower_bound(&self, key: &K) -> (usize, usize) {
+        let (chunk, at) = self.find(key);
+        (chunk, at.unwrap_or_else(|at| at))
+    }
+
+    /// Iterates over the entries whose keys are not less than `from`.
+    pub(crate) fn iter_from<'s>(&'s self, from: &K) -> impl Iterator<Item = &'s (K, P)> + 's {
+        let (first, at) = self.lower_bound(from);
+        (first..self.chunks.len()).flat_map(|chunk| self.entries(chunk)).skip(at)
+    }
+
+    /// Returns the number of keys from `from` up to, but excluding, `to`, or up to the end if `to` is `None`.
+    pub(crate) fn count(&self, from: &K, to: Option<&K>) -> usize {
+        let (first, skipped) = self.lower_bound(from);
+        let (last, taken) = to.map_or((self.chunks.len(), 0), |to| self.lower_bound(to));
+        if first > last {
+            return 0;
+        }
+        ((first..last).map(|chunk| self.entries(chunk).len()).sum::<usize>() + taken).saturating_sub(skipped)
     }
 
     /// Walks both maps together in key order, like a full outer join. For each key, calls `each` with the key, its
@@ -221,6 +241,8 @@ mod tests {
             let (from, to) = (rng.usize(..1_600), rng.usize(..1_600));
             let between = map.range(from..to.max(from)).map(|(key, _)| key);
             assert!(sorted.range(&from, &to).map(|(key, _)| key).eq(between), "{from}..{to} of {map:?}");
+            assert_eq!(sorted.count(&from, Some(&to)), map.range(from..to.max(from)).count());
+            assert_eq!(sorted.count(&from, None), map.range(from..).count());
             let count = sorted.chunks.len();
             assert!((0..count).all(|at| (1..=CHUNK).contains(&sorted.entries(at).len())), "{map:?}");
             assert!(count <= 1 + sorted.len() / (CHUNK / 8), "{count} chunks of {} keys", sorted.len());

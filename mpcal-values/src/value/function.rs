@@ -5,6 +5,8 @@
 //! ordinal. Otherwise it is a sorted map from keys to positions. That map is generic only over the key type, and a
 //! model has few key types, so there is little code to monomorphize.
 
+mod range;
+
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};

@@ -11,7 +11,7 @@ use mpcal_runtime::value::Str;
 use serde::Serialize;
 
 use super::{entry, Client, Entry, Error};
-use crate::raft::{Change, Content};
+use crate::model::{Change, Content};
 use crate::text;
 use crate::wire::{ClientRequest, Reader, ServerResponse, Watch, Writer, WATCH_POLL_TIMEOUT};
 

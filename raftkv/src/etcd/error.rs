@@ -26,6 +26,8 @@ pub(super) const LEASE_EXISTS: EtcdError = EtcdError(Code::FailedPrecondition, "
 pub(super) const TTL_TOO_LARGE: EtcdError = EtcdError(Code::OutOfRange, "etcdserver: too large lease TTL");
 pub(super) const TOO_MANY_REQUESTS: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: too many requests");
 pub(super) const NO_LEADER: EtcdError = EtcdError(Code::Unavailable, "etcdserver: no leader");
+pub(super) const NO_SPACE: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+pub(super) const INVALID_SORT_OPTION: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: invalid sort option");
 pub(super) const TIMED_OUT: EtcdError = EtcdError(Code::Unavailable, "etcdserver: request timed out");
 
 impl From<EtcdError> for Status {

@@ -82,7 +82,9 @@ pub(super) async fn run(service: EtcdService) {
         let (mut expired, mut next) = (Vec::new(), MAX_SLEEP);
         for (id, lease) in leases.iter() {
             match service.clocks.remaining(id, lease.ttl) {
-                Duration::ZERO => expired.push(Action::Expire { lease: id, renewals: lease.renewals }),
+                Duration::ZERO => {
+                    expired.push(Action::Expire { lease: id, renewals: lease.renewals, grant: lease.grant })
+                }
                 left => next = next.min(left),
             }
         }

@@ -1,53 +1,38 @@
 //! etcd's KV service: range reads, puts, deletes, transactions and compaction.
 
 use mpcal_runtime::host;
-use mpcal_runtime::value::{Function, Seq, Str};
+use prost::Message;
 use tonic::{Request, Response, Status};
 
+use super::api::request_op::Request as Operation;
 use super::api::{
     kv_server, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse,
     RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_NOT_FOUND, LEASE_PROVIDED, TIMED_OUT,
-    TOO_MANY_REQUESTS, VALUE_PROVIDED,
+    EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND, NO_SPACE, TIMED_OUT,
+    TOO_LARGE, TOO_MANY_REQUESTS,
 };
 use super::{range, transaction, EtcdService, COMMAND_TIMEOUT};
-use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome, Store};
-use crate::{client, state, text};
+use crate::raft::{Action, Command, Failure, Outcome, Store};
+use crate::{defaults, state, store};
 
 #[tonic::async_trait]
 impl kv_server::Kv for EtcdService {
     async fn range(&self, request: Request<RangeRequest>) -> Result<Response<RangeResponse>, Status> {
         let request = request.into_inner();
-        let (from, to) = range::keys(&request.key, &request.range_end)?;
-        if from == to && request.revision <= 0 && !request.serializable {
-            // Read a single key from the leader, because this server's state may lag by a heartbeat.
-            let outcome = self.run(Action::Get { from, to }).await?;
-            let (header, found) = (self.header(outcome.revision), found(&outcome));
-            return Ok(Response::new(range::respond(&request, found.iter(), Some(header))));
-        }
-        let store = match request.serializable {
-            true => self.serializable_store().await?,
-            false => self.linearizable_store().await?,
-        };
-        let revision = self::revision(&store, request.revision)?;
-        let found = state::range_at_revision(&store, &from, &to, revision);
-        let header = self.header(state::revision(&store));
-        Ok(Response::new(range::respond(&request, found.iter(), Some(header))))
+        range::checked(&request)?;
+        let store = self.readable_store(request.serializable).await?;
+        let header = Some(self.header(state::revision(&store)));
+        Ok(Response::new(RangeResponse { header, ..self.read(&store, &request, request.revision)? }))
     }
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
         let request = request.into_inner();
-        let outcome = match request.ignore_value || request.ignore_lease {
-            true => self.put_preserving(&request).await?,
-            false => self.run(transaction::put(&request)?).await?,
-        };
-        if !outcome.possible {
-            return Err(LEASE_NOT_FOUND.into());
-        }
+        let action = transaction::put(&request)?;
+        let outcome = self.write(&request, store::single(action)).await?;
         let header = Some(self.header(outcome.revision));
-        Ok(Response::new(transaction::put_response(&request, &found(&outcome), header)))
+        Ok(Response::new(transaction::put_response(outcome.results.at(1).ok(), header)))
     }
 
     async fn delete_range(
@@ -55,30 +40,48 @@ impl kv_server::Kv for EtcdService {
         request: Request<DeleteRangeRequest>,
     ) -> Result<Response<DeleteRangeResponse>, Status> {
         let request = request.into_inner();
-        let outcome = self.run(transaction::delete(&request)?).await?;
+        let action = transaction::delete(&request)?;
+        let outcome = self.write(&request, store::single(action)).await?;
         let header = Some(self.header(outcome.revision));
-        Ok(Response::new(transaction::delete_response(&request, &found(&outcome), header)))
+        Ok(Response::new(transaction::delete_response(outcome.results.at(1).ok(), header)))
     }
 
     async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
         let request = request.into_inner();
-        let outcome = self.run_command(transaction::command(&request)?).await?;
-        if !outcome.possible {
-            return Err(LEASE_NOT_FOUND.into());
-        }
-        let header = self.header(outcome.revision);
-        Ok(Response::new(transaction::response(&request, &outcome, header)))
+        let command = transaction::command(&request, self.settings.api.max_txn_ops, None)?;
+        let response = match command.reads {
+            true => self.read_transaction(&request).await?,
+            false => self.write_transaction(&request, command).await?,
+        };
+        Ok(Response::new(response))
     }
 
     async fn compact(&self, request: Request<CompactionRequest>) -> Result<Response<CompactionResponse>, Status> {
         let revision = request.into_inner().revision;
-        let outcome = self.run(Action::Compact { revision }).await?;
-        match outcome.possible {
-            true => Ok(Response::new(CompactionResponse { header: Some(self.header(outcome.revision)) })),
-            false if revision > outcome.revision => Err(FUTURE_REVISION.into()),
-            false => Err(COMPACTED.into()),
+        let mut outcome = self.run(Action::Compact { revision }).await?;
+        // A new store counts as compacted to revision 1, but etcd's does not.
+        if outcome.failure == Failure::Compacted && revision >= 0 && self.state.now().compacted == 1 {
+            outcome.failure = Failure::None;
         }
+        Ok(Response::new(CompactionResponse { header: Some(self.header(succeeded(outcome)?.revision)) }))
     }
+}
+
+/// Returns `outcome` if its command was applied, and otherwise etcd's error for the reason.
+pub(super) fn succeeded(outcome: Outcome) -> Result<Outcome, Status> {
+    Err(match outcome.failure {
+        Failure::None => return Ok(outcome),
+        Failure::LeaseNotFound => LEASE_NOT_FOUND.into(),
+        Failure::LeaseExists => LEASE_EXISTS.into(),
+        Failure::KeyNotFound => KEY_NOT_FOUND.into(),
+        Failure::Compacted => COMPACTED.into(),
+        Failure::FutureRevision => FUTURE_REVISION.into(),
+        Failure::NoSpace => NO_SPACE.into(),
+        // As after a timeout, the client cannot learn the results.
+        Failure::Evicted => TIMED_OUT.into(),
+        Failure::Conflict | Failure::Stale => Status::aborted("raftkv: a concurrent request came first; try again"),
+        Failure::Refused => Status::internal("raftkv: the store refused the command; please report this as a bug"),
+    })
 }
 
 /// Returns the store revision at which a request should read. This is `requested`, or the current revision if
@@ -92,53 +95,68 @@ pub(super) fn revision(store: &Store, requested: i64) -> Result<i64, EtcdError> 
     }
 }
 
-/// Extracts the result of a command that has only one action, such as a get or a put. The result maps each key that the
-/// action read or overwrote to that key's contents before the command.
-fn found(outcome: &Outcome) -> Function<Str, Content> {
-    outcome.results.iter().next().cloned().unwrap_or_default()
-}
-
 impl EtcdService {
-    /// Handles a put that keeps the key's current value or lease (etcd's `ignore_value` and `ignore_lease` options).
-    ///
-    /// Reads the key, and then writes it with a compare-and-swap. Retries if the key changed in between.
-    async fn put_preserving(&self, request: &PutRequest) -> Result<Outcome, Status> {
-        if request.ignore_value && !request.value.is_empty() {
-            return Err(VALUE_PROVIDED.into());
+    async fn readable_store(&self, is_serializable: bool) -> Result<Store, Status> {
+        match is_serializable {
+            true => self.serializable_store().await,
+            false => self.linearizable_store().await,
         }
-        if request.ignore_lease && request.lease != 0 {
-            return Err(LEASE_PROVIDED.into());
+    }
+
+    /// Serves a range request from `store` at `revision`, which is 0 for the current one. The response has no header.
+    fn read(&self, store: &Store, request: &RangeRequest, revision: i64) -> Result<RangeResponse, EtcdError> {
+        let keys = range::checked(request)?;
+        Ok(range::respond(request, &self.state.view(store, &keys, self::revision(store, revision)?), None))
+    }
+
+    /// Runs the `command` that `request` was converted to, and fails unless it is applied.
+    async fn write(&self, request: &impl Message, command: Command) -> Result<Outcome, Status> {
+        if request.encoded_len() > self.settings.api.max_request_bytes {
+            return Err(TOO_LARGE.into());
         }
-        let (key, _) = range::keys(&request.key, &[])?;
-        loop {
-            let found = found(&self.run(Action::Get { from: key.clone(), to: key.clone() }).await?);
-            let before = found.get(&key).ok_or(KEY_NOT_FOUND)?;
-            let value = if request.ignore_value { before.value.clone() } else { text::from_bytes(&request.value) };
-            let lease = if request.ignore_lease { before.lease } else { request.lease };
-            let is_same = Condition {
-                key: key.clone(),
-                part: ConditionPart::Modified,
-                relation: ConditionRelation::Equal,
-                value: Str::literal(""),
-                number: before.modified,
-            };
-            let put = transaction::single(Action::Put { key: key.clone(), value, lease });
-            let outcome = self.run_command(Command { conditions: Seq::from([is_same]), ..put }).await?;
-            if outcome.met {
-                return Ok(outcome);
-            }
-        }
+        succeeded(self.run_command(command).await?)
+    }
+
+    /// Serves a read-only transaction, by running it on a copy of this server's store.
+    async fn read_transaction(&self, request: &TxnRequest) -> Result<TxnResponse, Status> {
+        let is_linearizable = |op: &Operation| !matches!(op, Operation::RequestRange(range) if range.serializable);
+        let is_serializable = transaction::any(request, |_| true) && !transaction::any(request, is_linearizable);
+        let store = self.readable_store(is_serializable).await?;
+        let now = state::revision(&store);
+        let command = transaction::command(request, usize::MAX, Some(now))?;
+        let done = defaults::constants(1, 0).run(store.clone(), &command);
+        let outcome = succeeded(done.map_err(|error| Status::internal(error.to_string()))?.outcome)?;
+        let response = transaction::response(request, &command, &outcome, &|range, at| self.read(&store, range, at))?;
+        Ok(TxnResponse { header: Some(self.header(now)), ..response })
+    }
+
+    async fn write_transaction(&self, request: &TxnRequest, command: Command) -> Result<TxnResponse, Status> {
+        // A compaction may follow the command at once, so keep a store that still has the revisions to read.
+        let reads_past = transaction::any(request, |op| matches!(op, Operation::RequestRange(r) if r.revision != 0));
+        let before = if reads_past { Some(self.linearizable_store().await?) } else { None };
+        let outcome = self.write(request, command.clone()).await?;
+        let after = match reads_past {
+            true => host::timeout(COMMAND_TIMEOUT, self.state.wait_for_revision(outcome.revision)).await.ok(),
+            false => None,
+        };
+        let read = |range: &RangeRequest, revision| {
+            let store = before.as_ref().filter(|store| revision <= state::revision(store)).or(after.as_ref());
+            // The command has been applied, so the error must not say that it failed.
+            store.and_then(|store| self.read(store, range, revision).ok()).ok_or(TIMED_OUT)
+        };
+        let response = transaction::response(request, &command, &outcome, &read)?;
+        Ok(TxnResponse { header: Some(self.header(outcome.revision)), ..response })
     }
 
     /// Submits one store operation, such as a put, to the Raft cluster as a transaction of its own. Returns the
     /// outcome.
     pub(super) async fn run(&self, action: Action) -> Result<Outcome, Status> {
-        self.run_command(transaction::single(action)).await
+        self.run_command(store::single(action)).await
     }
 
-    async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
+    pub(super) async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
         let _permit = self.command_permits.try_acquire().map_err(|_| TOO_MANY_REQUESTS)?;
-        Ok(self.client.run(command).await?)
+        Ok(self.client.run_current(command).await?)
     }
 
     /// Returns this server's store for a serializable read, which may be stale.
@@ -154,7 +172,7 @@ impl EtcdService {
     /// Returns this server's store for a linearizable read: gets the current revision from the leader, and waits until
     /// it is applied locally.
     pub(super) async fn linearizable_store(&self) -> Result<Store, Status> {
-        let revision = self.run_command(client::empty_read()).await?.revision;
+        let revision = self.run_command(store::empty_read()).await?.revision;
         Ok(host::timeout(COMMAND_TIMEOUT, self.state.wait_for_revision(revision)).await.map_err(|_| TIMED_OUT)?)
     }
 }

@@ -12,10 +12,11 @@ use super::api::{
     LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
-use super::error::{LEASE_EXISTS, LEASE_NOT_FOUND, TIMED_OUT, TTL_TOO_LARGE};
+use super::error::{TIMED_OUT, TTL_TOO_LARGE};
+use super::kv::succeeded;
 use super::EtcdService;
-use crate::raft::{Action, Lease};
-use crate::{state, text};
+use crate::raft::{Action, Failure, Lease};
+use crate::state;
 
 /// The minimum time to live (TTL) of a lease, in seconds. A shorter requested TTL is raised to this value, so that a
 /// lease lasts longer than a leader election takes.
@@ -40,10 +41,7 @@ impl lease_server::Lease for EtcdService {
             0 => (host::unique()? >> 1).max(1) as i64,
             id => id,
         };
-        let outcome = self.run(Action::Grant { lease: id, ttl }).await?;
-        if !outcome.possible {
-            return Err(LEASE_EXISTS.into());
-        }
+        let outcome = succeeded(self.run(Action::Grant { lease: id, ttl }).await?)?;
         let header = Some(self.header(outcome.revision));
         Ok(Response::new(LeaseGrantResponse { header, id, ttl, error: String::new() }))
     }
@@ -52,10 +50,7 @@ impl lease_server::Lease for EtcdService {
         &self,
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
-        let outcome = self.run(Action::Revoke { lease: request.into_inner().id }).await?;
-        if !outcome.possible {
-            return Err(LEASE_NOT_FOUND.into());
-        }
+        let outcome = succeeded(self.run(Action::Revoke { lease: request.into_inner().id }).await?)?;
         Ok(Response::new(LeaseRevokeResponse { header: Some(self.header(outcome.revision)) }))
     }
 
@@ -83,7 +78,7 @@ impl lease_server::Lease for EtcdService {
                 id,
                 ttl: self.clocks.remaining(id, lease.ttl).as_secs() as i64,
                 granted_ttl: lease.ttl,
-                keys: lease.keys.iter().filter(|_| keys).map(|key| text::to_bytes(key)).collect(),
+                keys: lease.keys.iter().filter(|_| keys).map(|key| (**key).clone()).collect(),
             },
             None => LeaseTimeToLiveResponse { header, id, ttl: -1, ..LeaseTimeToLiveResponse::default() },
         };
@@ -103,7 +98,7 @@ impl EtcdService {
         let outcome = self.run(Action::Renew { lease: id }).await?;
         // A TTL of 0 tells the client that the lease is gone. A lease that has not been replicated here yet is a
         // timeout instead.
-        let ttl = if outcome.possible { self.lease(id).await.ok_or(TIMED_OUT)?.ttl } else { 0 };
+        let ttl = if outcome.failure == Failure::None { self.lease(id).await.ok_or(TIMED_OUT)?.ttl } else { 0 };
         Ok(LeaseKeepAliveResponse { header: Some(self.header(outcome.revision)), id, ttl })
     }
 

@@ -1,40 +1,38 @@
 //! Key ranges in etcd's API: their conversion to the model's ranges, and the filters, order and limit of a range read.
 
-use mpcal_runtime::value::Str;
+use std::cmp::Ordering;
 
 use super::api::range_request::{SortOrder, SortTarget};
 use super::api::{KeyValue, RangeRequest, RangeResponse, ResponseHeader};
-use super::error::{EtcdError, NO_KEY};
-use crate::raft::Content;
-use crate::text;
+use super::error::{EtcdError, INVALID_SORT_OPTION, NO_KEY};
+use crate::raft::{Blob, Content};
+use crate::state::View;
+use crate::store::{blob, KeyRange};
 
-/// Converts etcd's `key` and `range_end` to the model's range `(from, to)`.
-///
-/// The model's range is half-open, except that `from == to` selects that single key.
-pub(super) fn keys(key: &[u8], end: &[u8]) -> Result<(Str, Str), EtcdError> {
-    let from = text::from_bytes(key);
+/// Converts etcd's `key` and `range_end` to the model's range.
+pub(super) fn keys(key: &[u8], end: &[u8]) -> Result<KeyRange, EtcdError> {
     match end {
         _ if key.is_empty() => Err(NO_KEY),
-        [] => Ok((from.clone(), from)),
-        [0] => Ok((from, text::END)),
-        // In etcd, the range from a key to itself is empty. No key sorts before the empty string, so this range is
-        // empty too.
-        _ if end == key => Ok((from, Str::literal(""))),
-        _ => Ok((from, text::from_bytes(end))),
+        [] => Ok(KeyRange::single(blob(key))),
+        [0] => Ok(KeyRange::new(blob(key), None)),
+        _ => Ok(KeyRange::new(blob(key), Some(blob(end)))),
     }
 }
 
-/// Returns `true` if `key` is in the key range `from..to`, which excludes `to`. As a special case, `from == to` denotes
-/// the single key `from`.
-pub(super) fn contains(from: &Str, to: &Str, key: &Str) -> bool {
-    (from <= key && key < to) || (from == to && from == key)
+/// Checks a range request, and returns its keys.
+pub(super) fn checked(request: &RangeRequest) -> Result<KeyRange, EtcdError> {
+    let range = keys(&request.key, &request.range_end)?;
+    match (SortOrder::try_from(request.sort_order), SortTarget::try_from(request.sort_target)) {
+        (Ok(_), Ok(_)) => Ok(range),
+        _ => Err(INVALID_SORT_OPTION),
+    }
 }
 
 /// Builds etcd's `KeyValue` message for `key`. `content` is the key's value and metadata in the store.
-pub(super) fn key_value(key: &Str, content: &Content) -> KeyValue {
+pub(super) fn key_value(key: &Blob, content: &Content) -> KeyValue {
     KeyValue {
-        key: text::to_bytes(key),
-        value: text::to_bytes(&content.value),
+        key: (**key).clone(),
+        value: (*content.value).clone(),
         version: content.version,
         create_revision: content.created,
         mod_revision: content.modified,
@@ -42,50 +40,45 @@ pub(super) fn key_value(key: &Str, content: &Content) -> KeyValue {
     }
 }
 
-/// Builds the response to an etcd range request. `found` yields the keys in the requested range, with their contents.
-/// This function applies the request's filters, sort order and limit to them.
+/// Builds the response to a range request, by applying its filters, sort order and limit to the keys in `view`.
 ///
-/// An item with version 0 stands for a key that does not exist, and is skipped.
-pub(super) fn respond<'f>(
-    request: &RangeRequest,
-    found: impl Iterator<Item = (Str, &'f Content)>,
-    header: Option<ResponseHeader>,
-) -> RangeResponse {
+/// A request in key order visits only the keys that it returns or filters out.
+pub(super) fn respond(request: &RangeRequest, view: &View<'_>, header: Option<ResponseHeader>) -> RangeResponse {
+    let count = view.count() as i64;
+    if request.count_only {
+        return RangeResponse { header, kvs: Vec::new(), more: false, count };
+    }
     let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-    let (order, target) = (request.sort_order(), request.sort_target());
-    let is_sorted = target == SortTarget::Key && order != SortOrder::Descend;
-    let (mut chosen, mut count, mut matching) = (Vec::new(), 0, 0);
-    for (key, content) in found.filter(|(_, content)| content.version > 0) {
-        count += 1;
-        if !request.count_only && passes_revision_filters(request, content) {
-            matching += 1;
-            if !is_sorted || matching <= limit {
-                chosen.push((key, content));
-            }
+    let is_in_key_order = request.sort_target() == SortTarget::Key && request.sort_order() != SortOrder::Descend;
+    let matching = view.iter().filter(|(_, content)| passes_revision_filters(request, content));
+    let mut chosen: Vec<_> =
+        matching.take(if is_in_key_order { limit.saturating_add(1) } else { usize::MAX }).collect();
+    let more = chosen.len() > limit;
+    if !is_in_key_order {
+        if more {
+            chosen.select_nth_unstable_by(limit, |a, b| compare(request, a, b));
+            chosen.truncate(limit);
         }
+        chosen.sort_unstable_by(|a, b| compare(request, a, b));
     }
-    if !is_sorted {
-        chosen.sort_by(|(a_key, a), (b_key, b)| {
-            let ascending = match target {
-                SortTarget::Key => a_key.cmp(b_key),
-                SortTarget::Version => a.version.cmp(&b.version),
-                SortTarget::Create => a.created.cmp(&b.created),
-                SortTarget::Mod => a.modified.cmp(&b.modified),
-                SortTarget::Value => a.value.cmp(&b.value),
-            };
-            if order == SortOrder::Descend {
-                ascending.reverse()
-            } else {
-                ascending
-            }
-        });
-    }
-    chosen.truncate(limit);
-    let mut kvs: Vec<_> = chosen.iter().map(|(key, content)| key_value(key, content)).collect();
+    let mut kvs: Vec<_> = chosen.iter().take(limit).map(|(key, content)| key_value(key, content)).collect();
     if request.keys_only {
         kvs.iter_mut().for_each(|kv| kv.value.clear());
     }
-    RangeResponse { header, kvs, more: matching > limit, count }
+    RangeResponse { header, kvs, more, count }
+}
+
+/// Compares two keys in the order that `request` asks for. Ties are in ascending key order.
+fn compare(request: &RangeRequest, (a_key, a): &(Blob, &Content), (b_key, b): &(Blob, &Content)) -> Ordering {
+    let ascending = match request.sort_target() {
+        SortTarget::Key => a_key.cmp(b_key),
+        SortTarget::Version => a.version.cmp(&b.version),
+        SortTarget::Create => a.created.cmp(&b.created),
+        SortTarget::Mod => a.modified.cmp(&b.modified),
+        SortTarget::Value => a.value.cmp(&b.value),
+    };
+    let order = if request.sort_order() == SortOrder::Descend { ascending.reverse() } else { ascending };
+    order.then_with(|| a_key.cmp(b_key))
 }
 
 fn passes_revision_filters(request: &RangeRequest, content: &Content) -> bool {

@@ -2,7 +2,6 @@
 
 use std::hash::{Hash, Hasher};
 
-use mpcal_runtime::value::Str;
 use tonic::Status;
 
 use super::api::alarm_request::AlarmAction;
@@ -12,7 +11,8 @@ use super::api::{
 use super::error::unsupported;
 use super::fnv::Fnv;
 use super::{kv, EtcdService};
-use crate::{state, text};
+use crate::state;
+use crate::store::KeyRange;
 
 impl EtcdService {
     /// Returns the active alarms, as far as this server knows.
@@ -22,8 +22,7 @@ impl EtcdService {
 
     /// Returns the size of the store in bytes, which `Status` and the metrics report.
     pub(super) fn store_size(&self) -> u64 {
-        let files = std::fs::read_dir(&self.settings.consensus.data).into_iter().flatten().flatten();
-        files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum()
+        state::size(&self.state.now()).unsigned_abs()
     }
 
     /// Handles `Maintenance.Alarm`.
@@ -52,8 +51,7 @@ impl EtcdService {
         let store = self.state.now();
         let revision = kv::revision(&store, request.revision)?;
         let mut hasher = Fnv::default();
-        let keys = state::range_at_revision(&store, &Str::literal(""), &text::END, revision);
-        keys.iter().filter(|(_, content)| content.version > 0).for_each(|entry| entry.hash(&mut hasher));
+        self.state.view(&store, &KeyRange::all(), revision).iter().for_each(|entry| entry.hash(&mut hasher));
         let hash = (hasher.finish() ^ hasher.finish() >> 32) as u32;
         let header = Some(self.header(state::revision(&store)));
         Ok(HashKvResponse { header, hash, compact_revision: store.compacted })

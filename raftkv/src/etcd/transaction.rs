@@ -1,170 +1,269 @@
 //! Conversion of etcd's transactions to the model's commands, and of outcomes to responses.
 //!
-//! A single put or delete is a transaction with one action.
+//! A single put or delete is a transaction with one action. A read of a past revision becomes a `Require` action, which
+//! only checks the revision: the past never changes, so the server reads it outside the state machine.
 
-use mpcal_runtime::value::{Function, Seq, Str};
-use tonic::Status;
+use std::collections::BTreeSet;
+
+use mpcal_runtime::value::Seq;
 
 use super::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::api::request_op::Request;
 use super::api::response_op::Response;
 use super::api::{
-    Compare, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse, RequestOp, ResponseHeader, ResponseOp,
-    TxnRequest, TxnResponse,
+    Compare, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
+    ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
-use super::error::{unsupported, EtcdError, DUPLICATE_KEY, NO_KEY, TOO_MANY_OPERATIONS};
+use super::error::{
+    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TOO_MANY_OPERATIONS, VALUE_PROVIDED,
+};
 use super::range;
-use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Content, Outcome};
-use crate::text;
+use crate::raft::{Action, ActionResult, Command, Condition, ConditionPart, ConditionRelation, Outcome, Transaction};
+use crate::state::View;
+use crate::store::{self, blob, KeyRange};
 
-/// The maximum number of comparisons in a transaction, and of operations in each branch, as in etcd.
-const MAX_OPERATIONS: usize = 128;
-
-/// The result of one action of a transaction, such as a get or a put. It maps each key that the action read or
-/// overwrote to the key's value and metadata before the action.
-type ActionResult = Function<Str, Content>;
-
-/// Wraps `action` in a command for the store. A command is a transaction; the result has no conditions, so `action`
-/// always runs.
-pub(super) fn single(action: Action) -> Command {
-    Command {
-        reads: matches!(action, Action::Get { .. }),
-        conditions: Seq::new(),
-        then: Seq::from([action]),
-        otherwise: Seq::new(),
+pub(super) fn put(request: &PutRequest) -> Result<Action, EtcdError> {
+    match request {
+        PutRequest { key, .. } if key.is_empty() => Err(NO_KEY),
+        PutRequest { ignore_value: true, value, .. } if !value.is_empty() => Err(VALUE_PROVIDED),
+        PutRequest { ignore_lease: true, lease, .. } if *lease != 0 => Err(LEASE_PROVIDED),
+        PutRequest { key, value, .. } => Ok(Action::Put {
+            key: blob(key),
+            value: blob(value),
+            lease: request.lease,
+            size: store::content_size(key, value),
+            keeps_value: request.ignore_value,
+            keeps_lease: request.ignore_lease,
+            reports: request.prev_kv,
+        }),
     }
 }
 
-pub(super) fn put(request: &PutRequest) -> Result<Action, Status> {
-    if request.key.is_empty() {
-        return Err(NO_KEY.into());
-    }
-    if request.ignore_value || request.ignore_lease {
-        return Err(unsupported("a put in a transaction that keeps the value or the lease"));
-    }
-    let (key, value) = (text::from_bytes(&request.key), text::from_bytes(&request.value));
-    Ok(Action::Put { key, value, lease: request.lease })
-}
-
-pub(super) fn put_response(request: &PutRequest, found: &ActionResult, header: Option<ResponseHeader>) -> PutResponse {
-    let before = found.iter().next().filter(|_| request.prev_kv);
+pub(super) fn put_response(result: Option<&ActionResult>, header: Option<ResponseHeader>) -> PutResponse {
+    let before = result.and_then(|result| result.found.iter().next());
     PutResponse { header, prev_kv: before.map(|(key, content)| range::key_value(&key, content)) }
 }
 
 pub(super) fn delete(request: &DeleteRangeRequest) -> Result<Action, EtcdError> {
-    let (from, to) = range::keys(&request.key, &request.range_end)?;
-    Ok(Action::Delete { from, to })
+    let KeyRange { from, to } = range::keys(&request.key, &request.range_end)?;
+    Ok(Action::Delete { from, to, reports: request.prev_kv })
 }
 
-pub(super) fn delete_response(
-    request: &DeleteRangeRequest,
-    found: &ActionResult,
-    header: Option<ResponseHeader>,
-) -> DeleteRangeResponse {
-    let before = found.iter().filter(|_| request.prev_kv);
+pub(super) fn delete_response(result: Option<&ActionResult>, header: Option<ResponseHeader>) -> DeleteRangeResponse {
+    let before = result.into_iter().flat_map(|result| result.found.iter());
     let prev_kvs = before.map(|(key, content)| range::key_value(&key, content)).collect();
-    DeleteRangeResponse { header, deleted: found.len() as i64, prev_kvs }
+    DeleteRangeResponse { header, deleted: result.map_or(0, |result| result.count), prev_kvs }
 }
 
-/// Converts an etcd transaction request to the `Command` type that raftkv's store executes. Fails if the transaction is
-/// invalid or uses an unsupported feature.
-pub(super) fn command(request: &TxnRequest) -> Result<Command, Status> {
-    let most = request.compare.len().max(request.success.len()).max(request.failure.len());
-    if most > MAX_OPERATIONS {
-        return Err(TOO_MANY_OPERATIONS.into());
+/// The translation of a transaction and of those nested in it.
+struct Translator {
+    /// The revision at which all reads of the current keys are evaluated outside the state machine, if there is one.
+    read_at: Option<i64>,
+    nested: Seq<Transaction>,
+}
+
+/// Converts an etcd transaction to a command, or returns the reason why etcd rejects it.
+///
+/// If `read_at` is `Some`, the command reads no keys, and the caller must read them at that revision.
+pub(super) fn command(request: &TxnRequest, max_operations: usize, read_at: Option<i64>) -> Result<Command, EtcdError> {
+    let mut translator = Translator { read_at, nested: Seq::new() };
+    let outer = translator.transaction(request, max_operations)?;
+    Writes::of(&request.success)?;
+    Writes::of(&request.failure)?;
+    Ok(store::nested_command(outer, translator.nested))
+}
+
+impl Translator {
+    /// Translates one transaction. As in etcd, its longest list counts against the limit of those nested in it.
+    fn transaction(&mut self, request: &TxnRequest, max_operations: usize) -> Result<Transaction, EtcdError> {
+        let longest = request.compare.len().max(request.success.len()).max(request.failure.len());
+        let left = max_operations.checked_sub(longest).ok_or(TOO_MANY_OPERATIONS)?;
+        let conditions = request.compare.iter().map(condition).collect::<Result<_, _>>()?;
+        let then = request.success.iter().map(|operation| self.action(operation, left)).collect::<Result<_, _>>()?;
+        let otherwise =
+            request.failure.iter().map(|operation| self.action(operation, left)).collect::<Result<_, _>>()?;
+        Ok(Transaction { conditions, then, otherwise })
     }
-    let conditions = request.compare.iter().map(condition).collect::<Result<_, _>>()?;
-    let (then, otherwise) = (actions(&request.success)?, actions(&request.failure)?);
-    let reads = then.iter().chain(otherwise.iter()).all(|action| matches!(action, Action::Get { .. }));
-    Ok(Command { reads, conditions, then, otherwise })
-}
 
-/// Converts the operations of one branch of a transaction to the model's actions. Fails if one operation puts a key and
-/// another operation puts or deletes the same key.
-fn actions(operations: &[RequestOp]) -> Result<Seq<Action>, Status> {
-    let actions = operations.iter().map(action).collect::<Result<Vec<_>, _>>()?;
-    let is_written_by = |key: &Str, other: &Action| match other {
-        Action::Put { key: other, .. } => key == other,
-        Action::Delete { from, to } => range::contains(from, to, key),
-        _ => false,
-    };
-    let puts = actions.iter().enumerate().filter_map(|(n, action)| match action {
-        Action::Put { key, .. } => Some((n, key)),
-        _ => None,
-    });
-    for (n, key) in puts {
-        if actions.iter().enumerate().any(|(other, action)| other != n && is_written_by(key, action)) {
-            return Err(DUPLICATE_KEY.into());
+    fn action(&mut self, operation: &RequestOp, max_operations: usize) -> Result<Action, EtcdError> {
+        match operation.request.as_ref().ok_or(KEY_NOT_FOUND)? {
+            Request::RequestRange(request) => {
+                let KeyRange { from, to } = range::checked(request)?;
+                let revision = Some(request.revision).filter(|revision| *revision != 0).or(self.read_at);
+                Ok(revision.map_or(Action::Get { from, to }, |revision| Action::Require { revision }))
+            }
+            Request::RequestPut(request) => put(request),
+            Request::RequestDeleteRange(request) => delete(request),
+            Request::RequestTxn(request) => {
+                let transaction = self.transaction(request, max_operations)?;
+                self.nested.push(transaction);
+                Ok(Action::Nest { index: self.nested.len() as i64 })
+            }
         }
     }
-    Ok(actions.into_iter().collect())
 }
 
-fn action(operation: &RequestOp) -> Result<Action, Status> {
-    match &operation.request {
-        Some(Request::RequestRange(range)) if range.revision > 0 => {
-            Err(unsupported("an old revision in a transaction"))
+/// The keys that a list of operations may put, and the ranges that it may delete.
+#[derive(Default)]
+struct Writes<'r> {
+    puts: BTreeSet<&'r [u8]>,
+    deletes: Vec<&'r DeleteRangeRequest>,
+}
+
+impl<'r> Writes<'r> {
+    /// Collects the writes of `operations`. Fails if one puts a key that another puts or deletes.
+    ///
+    /// Like etcd, this allows a put together with a deletion that has no upper bound, or that is in a later nested
+    /// transaction.
+    fn of(operations: &'r [RequestOp]) -> Result<Self, EtcdError> {
+        let (mut writes, mut nested, mut puts) = (Self::default(), Vec::new(), Vec::new());
+        for request in operations.iter().filter_map(|operation| operation.request.as_ref()) {
+            match request {
+                Request::RequestDeleteRange(delete) => writes.deletes.push(delete),
+                Request::RequestTxn(transaction) => nested.push(transaction),
+                Request::RequestPut(put) => puts.push(&*put.key),
+                Request::RequestRange(_) => {}
+            }
         }
-        Some(Request::RequestRange(range)) => {
-            let (from, to) = range::keys(&range.key, &range.range_end)?;
-            Ok(Action::Get { from, to })
+        for transaction in nested {
+            let (then, otherwise) = (Self::of(&transaction.success)?, Self::of(&transaction.failure)?);
+            then.puts.union(&otherwise.puts).try_for_each(|key| writes.put(key))?;
+            writes.deletes.extend(then.deletes.into_iter().chain(otherwise.deletes));
         }
-        Some(Request::RequestPut(request)) => put(request),
-        Some(Request::RequestDeleteRange(request)) => Ok(delete(request)?),
-        Some(Request::RequestTxn(_)) => Err(unsupported("a transaction in a transaction")),
-        None => Err(Status::invalid_argument("an operation of the transaction is empty")),
+        puts.into_iter().try_for_each(|key| writes.put(key))?;
+        Ok(writes)
+    }
+
+    fn put(&mut self, key: &'r [u8]) -> Result<(), EtcdError> {
+        let deletes = |delete: &&DeleteRangeRequest| match &*delete.range_end {
+            [] => *delete.key == *key,
+            end => *delete.key <= *key && key < end,
+        };
+        (self.puts.insert(key) && !self.deletes.iter().any(deletes)).then_some(()).ok_or(DUPLICATE_KEY)
     }
 }
 
-fn condition(compare: &Compare) -> Result<Condition, Status> {
-    if compare.key.is_empty() {
-        return Err(NO_KEY.into());
-    }
-    if !compare.range_end.is_empty() {
-        return Err(unsupported("a comparison of a range"));
-    }
+fn condition(compare: &Compare) -> Result<Condition, EtcdError> {
+    let KeyRange { from, to } = range::keys(&compare.key, &compare.range_end)?;
     let relation = match compare.result() {
         CompareResult::Equal => ConditionRelation::Equal,
         CompareResult::NotEqual => ConditionRelation::Unequal,
         CompareResult::Less => ConditionRelation::Less,
         CompareResult::Greater => ConditionRelation::Greater,
     };
-    let part = match compare.target() {
-        CompareTarget::Version => ConditionPart::Version,
-        CompareTarget::Create => ConditionPart::Created,
-        CompareTarget::Mod => ConditionPart::Modified,
-        CompareTarget::Value => ConditionPart::Value,
-        CompareTarget::Lease => ConditionPart::Lease,
+    // An operand that is omitted, or is meant for another target, counts as 0 or the empty string.
+    let (part, number, value): (_, _, &[u8]) = match (compare.target(), &compare.target_union) {
+        (CompareTarget::Version, Some(TargetUnion::Version(number))) => (ConditionPart::Version, *number, &[]),
+        (CompareTarget::Create, Some(TargetUnion::CreateRevision(number))) => (ConditionPart::Created, *number, &[]),
+        (CompareTarget::Mod, Some(TargetUnion::ModRevision(number))) => (ConditionPart::Modified, *number, &[]),
+        (CompareTarget::Lease, Some(TargetUnion::Lease(number))) => (ConditionPart::Lease, *number, &[]),
+        (CompareTarget::Value, Some(TargetUnion::Value(value))) => (ConditionPart::Value, 0, value),
+        (CompareTarget::Version, _) => (ConditionPart::Version, 0, &[]),
+        (CompareTarget::Create, _) => (ConditionPart::Created, 0, &[]),
+        (CompareTarget::Mod, _) => (ConditionPart::Modified, 0, &[]),
+        (CompareTarget::Lease, _) => (ConditionPart::Lease, 0, &[]),
+        (CompareTarget::Value, _) => (ConditionPart::Value, 0, &[]),
     };
-    // An omitted operand defaults to 0 or the empty string.
-    let (number, value) = match &compare.target_union {
-        Some(TargetUnion::Value(value)) => (0, text::from_bytes(value)),
-        Some(
-            TargetUnion::Version(number)
-            | TargetUnion::CreateRevision(number)
-            | TargetUnion::ModRevision(number)
-            | TargetUnion::Lease(number),
-        ) => (*number, Str::literal("")),
-        None => (0, Str::literal("")),
-    };
-    Ok(Condition { key: text::from_bytes(&compare.key), part, relation, value, number })
+    Ok(Condition { from, to, part, relation, value: blob(value), number })
 }
 
-/// Converts the outcome of a transaction to etcd's response.
-pub(super) fn response(request: &TxnRequest, outcome: &Outcome, header: ResponseHeader) -> TxnResponse {
-    let operations = if outcome.met { &request.success } else { &request.failure };
-    let inner = Some(ResponseHeader { revision: header.revision, ..ResponseHeader::default() });
-    let respond = |(operation, found): (&RequestOp, &ActionResult)| {
-        let response = match operation.request.as_ref()? {
-            Request::RequestRange(request) => Response::ResponseRange(range::respond(request, found.iter(), inner)),
-            Request::RequestPut(request) => Response::ResponsePut(put_response(request, found, inner)),
-            Request::RequestDeleteRange(request) => {
-                Response::ResponseDeleteRange(delete_response(request, found, inner))
+/// Returns `true` if `test` holds for some operation of `request`, at any depth, that is not itself a transaction.
+pub(super) fn any(request: &TxnRequest, test: fn(&Request) -> bool) -> bool {
+    let mut operations = request.success.iter().chain(&request.failure).filter_map(|op| op.request.as_ref());
+    operations.any(|operation| match operation {
+        Request::RequestTxn(nested) => any(nested, test),
+        operation => test(operation),
+    })
+}
+
+/// Converts the outcome of `command` to etcd's response. `read` serves the reads that the command only checks, and
+/// receives the revision to read.
+pub(super) fn response(
+    request: &TxnRequest,
+    command: &Command,
+    outcome: &Outcome,
+    read: &dyn Fn(&RangeRequest, i64) -> Result<RangeResponse, EtcdError>,
+) -> Result<TxnResponse, EtcdError> {
+    let mut responder = Responder { command, outcome, read, results: 0, first_change: None };
+    let mut response = responder.transaction(request, outcome.met, [&command.then, &command.otherwise])?;
+    stamp(&mut response, outcome.revision, responder.first_change.unwrap_or(0), &mut 0);
+    Ok(response)
+}
+
+/// A walk over the operations that a command ran.
+struct Responder<'r> {
+    command: &'r Command,
+    outcome: &'r Outcome,
+    read: &'r dyn Fn(&RangeRequest, i64) -> Result<RangeResponse, EtcdError>,
+    /// The number of results that have been converted.
+    results: i64,
+    /// The position, from 1, of the first action that changed a key.
+    first_change: Option<i64>,
+}
+
+impl Responder<'_> {
+    fn transaction(
+        &mut self,
+        request: &TxnRequest,
+        succeeded: bool,
+        [then, otherwise]: [&Seq<Action>; 2],
+    ) -> Result<TxnResponse, EtcdError> {
+        let (operations, actions) = if succeeded { (&request.success, then) } else { (&request.failure, otherwise) };
+        let operations = operations.iter().filter_map(|operation| operation.request.as_ref()).zip(actions.iter());
+        let responses =
+            operations.map(|(request, action)| Ok(ResponseOp { response: Some(self.operation(request, action)?) }));
+        Ok(TxnResponse {
+            header: Some(ResponseHeader::default()),
+            succeeded,
+            responses: responses.collect::<Result<_, _>>()?,
+        })
+    }
+
+    fn operation(&mut self, request: &Request, action: &Action) -> Result<Response, EtcdError> {
+        const FITS: &str = "the outcome has a result for each action that the command ran";
+        let (command, outcome) = (self.command, self.outcome);
+        self.results += i64::from(!matches!(request, Request::RequestTxn(_)));
+        let result = outcome.results.at(self.results).ok();
+        Ok(match request {
+            Request::RequestTxn(request) => {
+                let index = *action.index().expect("a nested transaction becomes a `Nest` action");
+                let (nested, met) = (command.nested.at(index).expect(FITS), outcome.nested.at(index).expect(FITS));
+                Response::ResponseTxn(self.transaction(request, *met, [&nested.then, &nested.otherwise])?)
             }
-            Request::RequestTxn(_) => return None,
+            Request::RequestRange(request) => Response::ResponseRange(match action.revision() {
+                Ok(revision) => (self.read)(request, *revision)?,
+                Err(_) => range::respond(request, &View::new(&result.expect(FITS).found, &KeyRange::all()), None),
+            }),
+            Request::RequestPut(_) => {
+                self.first_change.get_or_insert(self.results);
+                Response::ResponsePut(put_response(result, None))
+            }
+            Request::RequestDeleteRange(_) => {
+                let response = delete_response(result, None);
+                if response.deleted > 0 {
+                    self.first_change.get_or_insert(self.results);
+                }
+                Response::ResponseDeleteRange(response)
+            }
+        })
+    }
+}
+
+/// Gives each operation of `response` a header with the revision after it. That is `revision` from the operation at
+/// position `first_change` on, and the previous revision before. `position` counts the operations so far.
+fn stamp(response: &mut TxnResponse, revision: i64, first_change: i64, position: &mut i64) {
+    for operation in response.responses.iter_mut().filter_map(|operation| operation.response.as_mut()) {
+        let header = match operation {
+            Response::ResponseRange(response) => &mut response.header,
+            Response::ResponsePut(response) => &mut response.header,
+            Response::ResponseDeleteRange(response) => &mut response.header,
+            Response::ResponseTxn(nested) => {
+                stamp(nested, revision, first_change, position);
+                continue;
+            }
         };
-        Some(ResponseOp { response: Some(response) })
-    };
-    let responses = operations.iter().zip(outcome.results.iter()).filter_map(respond).collect();
-    TxnResponse { header: Some(header), succeeded: outcome.met, responses }
+        *position += 1;
+        let revision = revision - i64::from(*position < first_change);
+        *header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
+    }
 }

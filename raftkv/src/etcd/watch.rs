@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use futures_util::{stream, Stream};
 use mpcal_runtime::host::{self, Sleep};
-use mpcal_runtime::value::Str;
 use prost::Message;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
@@ -22,9 +21,9 @@ use super::api::{watch_server, Event, KeyValue, ResponseHeader, WatchCreateReque
 use super::error::NO_LEADER;
 use super::{range, EtcdService};
 use crate::handle::Handle;
-use crate::raft::{Change, Store};
+use crate::raft::{Blob, Change, Store};
 use crate::state::{self, LocalStore};
-use crate::text;
+use crate::store::KeyRange;
 
 /// The maximum number of watches on one gRPC stream.
 const MAX_WATCHES: usize = 4096;
@@ -99,8 +98,7 @@ struct MultiplexedWatches {
 /// An etcd client's subscription to the changes in a key range. It holds the range, the next revision to report, and
 /// the options that the client chose.
 struct EtcdWatch {
-    from: Str,
-    to: Str,
+    range: KeyRange,
     /// The first store revision whose changes this watch has not yet reported to the client.
     next: i64,
     puts: bool,
@@ -157,8 +155,8 @@ impl MultiplexedWatches {
         self.header.revision = state::revision(store);
         for _ in 0..self.watches.len() {
             let Some((id, mut watch)) = self.watches.pop_front() else { return };
-            if watch.next <= store.compacted {
-                let compact_revision = store.compacted + 1;
+            if watch.next < state::first_retained(store) {
+                let compact_revision = state::first_retained(store);
                 return self.ready.push_back(WatchResponse {
                     canceled: true,
                     compact_revision,
@@ -209,8 +207,8 @@ impl MultiplexedWatches {
     fn create(&mut self, request: &WatchCreateRequest) -> Result<i64, &'static str> {
         let is_taken = |id: i64| self.watches.iter().any(|(other, _)| *other == id);
         let key = if request.key.is_empty() { &[0] } else { &*request.key };
-        let (from, to) = range::keys(key, &request.range_end).map_err(|_| "etcdserver: key is not provided")?;
-        if to < from {
+        let range = range::keys(key, &request.range_end).map_err(|_| "etcdserver: key is not provided")?;
+        if range.is_empty() {
             return Err("mvcc: watcher range is empty");
         }
         if self.watches.len() >= MAX_WATCHES {
@@ -231,8 +229,7 @@ impl MultiplexedWatches {
             revision => revision.max(2),
         };
         let watch = EtcdWatch {
-            from,
-            to,
+            range,
             next,
             puts: !request.filters().any(|filter| filter == FilterType::Noput),
             deletes: !request.filters().any(|filter| filter == FilterType::Nodelete),
@@ -292,19 +289,19 @@ impl EtcdWatch {
     fn take_events(&mut self, store: &Store) -> Vec<Event> {
         let (mut events, mut length) = (Vec::new(), 0);
         while length < BATCH_BYTES {
-            let Some(changes) = state::changes(store, self.next, &self.from, &self.to) else { break };
-            let all = changes.filter_map(|(key, change)| self.event(&key, change));
+            let Some(delta) = state::delta(store, self.next) else { break };
+            let all = state::changes(delta, &self.range).filter_map(|(key, change)| self.event(&key, change));
             events.extend(all.inspect(|event| length += event.encoded_len()));
             self.next += 1;
         }
         events
     }
 
-    fn event(&self, key: &Str, change: &Change) -> Option<Event> {
+    fn event(&self, key: &Blob, change: &Change) -> Option<Event> {
         let (before, after) = (&change.before, &change.after);
         let (kind, kv) = match after.version {
             0 if self.deletes => {
-                let deleted = KeyValue { key: text::to_bytes(key), mod_revision: self.next, ..KeyValue::default() };
+                let deleted = KeyValue { key: (**key).clone(), mod_revision: self.next, ..KeyValue::default() };
                 (EventType::Delete, deleted)
             }
             1.. if self.puts => (EventType::Put, range::key_value(key, after)),

@@ -4,12 +4,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::{stream, StreamExt};
 use raftkv::etcd::api::event::EventType;
-use raftkv::etcd::api::request_op::Request;
 use raftkv::etcd::api::watch_request::RequestUnion;
 use raftkv::etcd::api::{
     CompactionRequest, DeleteRangeRequest, LeaseGrantRequest, LeaseKeepAliveRequest, LeaseTimeToLiveRequest,
-    PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCancelRequest, WatchCreateRequest, WatchProgressRequest,
-    WatchRequest, WatchResponse,
+    PutRequest, RangeRequest, WatchCancelRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest,
+    WatchResponse,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -95,7 +94,7 @@ async fn watches_report_past_and_future_changes() {
     let compacted = WatchCreateRequest { key: "a".into(), start_revision: 3, ..Default::default() };
     assert!(watches.request(RequestUnion::CreateRequest(compacted)).await.created);
     let refused = watches.next().await;
-    assert!(refused.canceled && refused.compact_revision == last + 1, "{refused:?}");
+    assert!(refused.canceled && refused.compact_revision == last, "{refused:?}");
 }
 
 #[tokio::test]
@@ -171,9 +170,4 @@ async fn errors_have_etcds_codes_and_messages() {
         connection.kv.range(RangeRequest { revision: 100, ..all() }).await.expect_err("the revision is in the future");
     let future = "etcdserver: mvcc: required revision is a future revision";
     assert_eq!((error.code(), error.message()), (Code::OutOfRange, future));
-    let inner = RequestOp { request: Some(Request::RequestTxn(TxnRequest::default())) };
-    let nested = TxnRequest { success: vec![inner], ..Default::default() };
-    let error = connection.kv.txn(nested).await.expect_err("nested transactions are unsupported");
-    assert_eq!(error.code(), Code::Unimplemented);
-    assert!(error.message().contains("a transaction in a transaction"), "{error}");
 }

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpcal_runtime::value::{Seq, Str};
+use mpcal_runtime::value::Seq;
 use raftkv::cluster::Handle;
-use raftkv::raft::{Action, Entry, Snapshot, Store};
+use raftkv::raft::{Action, Blob, Entry, Snapshot, Store};
 
 /// A global view of all servers, with the history that the invariants need.
 #[derive(Default)]
@@ -15,11 +15,11 @@ pub struct Observer {
     /// The handle of each server's latest incarnation, by server id.
     pub servers: BTreeMap<i64, Handle>,
     /// The values that have been returned to clients.
-    pub acknowledged: BTreeSet<Str>,
+    pub acknowledged: BTreeSet<Blob>,
     /// The leader of each term so far.
     leaders: BTreeMap<i64, i64>,
     /// The earliest revision at which each value was observed in a store.
-    revisions: BTreeMap<Str, i64>,
+    revisions: BTreeMap<Blob, i64>,
     /// Each server's log end and store revision at the previous check, so that an unchanged state is not checked again.
     checked: Vec<((i64, i64), i64)>,
 }
@@ -49,7 +49,7 @@ impl Replica {
     }
 
     /// Returns `true` if the snapshot or the log contains the put of the value `put`, which created revision `made`.
-    fn contains_put(&self, put: &Str, made: i64) -> bool {
+    fn contains_put(&self, put: &Blob, made: i64) -> bool {
         let mut actions = self.log.iter().flat_map(|entry| entry.request.command.then.iter());
         made <= revision(&self.snapshot.machine.store)
             || actions.any(|action| matches!(action, Action::Put { value, .. } if value == put))
@@ -99,9 +99,9 @@ impl Observer {
             |candidate: &Replica| server_count - replicas.iter().filter(|voter| voter.end() > candidate.end()).count();
         for candidate in replicas.iter().filter(|candidate| 2 * votes(candidate) > server_count) {
             let lacks =
-                |value: &&Str| self.revisions.get(*value).is_some_and(|made| !candidate.contains_put(value, *made));
+                |value: &&Blob| self.revisions.get(*value).is_some_and(|made| !candidate.contains_put(value, *made));
             if let Some(value) = settled.iter().find(lacks) {
-                return Err(format!("{} could be elected without the put of {}", candidate.id, value.as_str()));
+                return Err(format!("{} could be elected without the put of {value:?}", candidate.id));
             }
         }
         Ok(())
