@@ -9,12 +9,16 @@
 (* leader serves reads without a log entry, either after a majority has    *)
 (* confirmed that it is still the leader (ReadIndex) or under a lease.     *)
 (*                                                                         *)
+(* A follower forwards its clients' requests to the leader, and answers    *)
+(* them itself once it has applied the entry or the read index.            *)
+(*                                                                         *)
 (* Each step is one critical section: a message, a timeout, a batch of     *)
 (* requests, a disk write, or a batch of applied entries.  Servers crash   *)
-(* between steps, and keep only their term, vote, log and snapshot.        *)
+(* between steps, and may lose their disk or return to an old copy of it.  *)
 (*                                                                         *)
-(* Every entry carries the set of voting members, which changes by one     *)
-(* server at a time.  A leader can transfer leadership to another server.  *)
+(* The log also holds the configuration, whose voters change by one server *)
+(* at a time.  It binds each member to the identity of one disk, and only  *)
+(* that disk's votes and acknowledgements count.                           *)
 (***************************************************************************)
 EXTENDS store
 
@@ -26,28 +30,60 @@ CONSTANTS
   Window,     \* the maximum number of unacknowledged entries in flight to one follower
   Batch,      \* the maximum number of entries applied in one step
   Keep,       \* the number of applied entries that compaction retains; it runs at twice this number
+  \* The same three limits in bytes. One entry may exceed the first two.
+  WindowBytes, BatchBytes, KeepBytes,
   \* For model checking only: the clients' workload, the capacity and reliability of channels, and bounds on events.
   \* `Impatience` bounds the number of client timeouts, and `Rounds` the number of commands per client.
-  Asking, Keys, Values, Rounds, Capacity, Lossy, Timeouts, Heartbeats, Impatience, Crashes, Changes, Transfers
+  Asking, Keys, Values, Rounds, Capacity, Lossy, Timeouts, Heartbeats, Impatience, Crashes, Changes, Transfers,
+  \* For model checking only. `Checks` bounds the leaders' quorum checks, and `Losses` the losses of a disk, which is
+  \* empty afterwards if `Wipes` and otherwise an old copy. The first `Founders` servers are the initial members, and
+  \* know each other's disks if `Founded`. Followers forward requests if `Forwarding`. `Operations` is the set of
+  \* operations that an operator may request.
+  Checks, Losses, Wipes, Founders, Founded, Forwarding, Operations
 
-ASSUME NumServers > 1 /\ NumClients >= 0 /\ Window > 0 /\ Batch > 0 /\ Keep >= 0 /\ Sessions >= Batch
+ASSUME NumServers > 0 /\ NumClients >= 0 /\ Window > 0 /\ Batch > 0 /\ Keep >= 0 /\ Sessions >= Batch
+ASSUME WindowBytes > 0 /\ BatchBytes > 0 /\ KeepBytes >= 0
 
 Servers == 1..NumServers
 Clients == (NumServers + 1)..(NumServers + NumClients)
 
-\* Server roles.
+\* Server roles. A halted server has been removed, or has found that its disk is not the one that the cluster knows.
 Follower == "follower"
 Candidate == "candidate"
 Leader == "leader"
+Halted == "halted"
+
+\* The reasons for halting.
+Dismissed == "dismissed"
+OtherDisk == "other-disk"
+OldCopy == "old-copy"
+OtherCluster == "other-cluster"
+
+\* The operations that an operator can request. A server that is added with `AddVoter` is a learner until it has caught
+\* up. `Describe` changes a member's details, such as its address.
+AddVoter == "add-voter"
+AddLearner == "add-learner"
+Promote == "promote"
+Remove == "remove"
+Describe == "describe"
+MoveLeader == "move-leader"
 
 \* Message kinds. `Vote` is the response to `RequestVote`, and `Appended` the response to `AppendEntries` and
-\* `InstallSnapshot`. The last three are replies to clients: a result, a redirect to the leader, and an evicted session.
+\* `InstallSnapshot`. `Forward` and `Propose` take requests of clients and operators to the leader, and `Committed`
+\* tells their sender the commit index. A server without a leader sends `Hello`, and learns from the response `Standing`
+\* what its peers know about it. The last three are replies to clients: a result, a redirect to the leader, and an
+\* evicted session.
 RequestVote == "request-vote"
 Vote == "vote"
 AppendEntries == "append-entries"
 Appended == "appended"
 InstallSnapshot == "install-snapshot"
 TimeoutNow == "timeout-now"
+Forward == "forward"
+Propose == "propose"
+Committed == "committed"
+Hello == "hello"
+Standing == "standing"
 Answer == "answer"
 Redirect == "redirect"
 Forgotten == "forgotten"
@@ -58,42 +94,139 @@ Commands == UNION {Workload(kind, Keys, Values) : kind \in Asking}
 Min(a, b) == IF a < b THEN a ELSE b
 Max(a, b) == IF a > b THEN a ELSE b
 
+\* The value of the function `f` at `x`, or 0 outside its domain.
+Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0
+NoneReached == [x \in {} |-> 0]
+
 IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)
 
 \* The greatest value that a quorum of `members` has reached, where `reached` maps each server to an index or a round.
 ByQuorum(reached, members) ==
-  LET Has(n) == IsQuorum({s \in Servers : reached[s] >= n}, members)
+  LET Has(n) == IsQuorum({s \in members : reached[s] >= n}, members)
       all == {reached[s] : s \in members}
   IN CHOOSE n \in all : Has(n) /\ \A other \in all : Has(other) => other <= n
 
+\* The identity of a disk, the server that owns it, and the identity that this server gives to a cluster without one.
+\* @typeAlias: identity = { server: Int, disk: Int, cluster: Int };
+\* @type: $identity;
+NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]
+
+\* A configuration, and the index of the entry that holds it. A member that is not a voter is a learner, which becomes a
+\* voter by itself if it `promotes`. A member's `disk` is 0 until a leader has reached it. Its `details` are for the
+\* surrounding program. `retired` holds the disks of removed members.
+\* @typeAlias: member = { disk: Int, promotes: Bool, details: Str };
+\* @typeAlias: configuration =
+\*   { index: Int, cluster: Int, voters: Set(Int), members: Int -> $member, retired: Set(Int) };
+NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]
+\* @type: $configuration;
+NoConfiguration == [index |-> 0, cluster |-> 0, voters |-> {}, members |-> [s \in {} |-> NewMember], retired |-> {}]
+
+DiskOf(configuration, s) == IF s \in DOMAIN configuration.members THEN configuration.members[s].disk ELSE 0
+
+\* TRUE if the vote of server `s` with the given disk counts. In the election that founds a cluster, any disk does.
+Counts(configuration, s, disk) ==
+  /\ s \in configuration.voters
+  /\ DiskOf(configuration, s) = disk \/ (DiskOf(configuration, s) = 0 /\ configuration.index = 0)
+
+\* The configuration with the members in the domain of `disks` bound to those disks.
+Bound(configuration, disks) ==
+  [configuration EXCEPT
+     !.members = [s \in DOMAIN disks |-> [configuration.members[s] EXCEPT !.disk = disks[s]]] @@ @,
+     !.retired = @ \ {disks[s] : s \in DOMAIN disks}]
+
+\* The committed index that each bound member's disk holds, given the index that each member has `reached`.
+Holdings(configuration, reached, commit) ==
+  LET bound == {s \in DOMAIN configuration.members : DiskOf(configuration, s) # 0}
+  IN [disk \in {DiskOf(configuration, s) : s \in bound} |->
+        Min(commit, reached[CHOOSE s \in bound : DiskOf(configuration, s) = disk])]
+
+\* The server among `servers` that has reached the greatest index.
+Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]
+
+\* An operator's request. It applies only to the configuration with the index `base`, unless that is 0.
+\* @typeAlias: order = { operation: Str, server: Int, details: Str, base: Int };
+\* @type: (Str, Int) => $order;
+NewOrder(operation, server) == [operation |-> operation, server |-> server, details |-> "", base |-> 0]
+
+\* The configuration after an operator's `order`.
+\* @type: ($configuration, $order) => $configuration;
+Reconfigured(configuration, order) ==
+  LET s == order.server
+  IN CASE order.operation \in {AddVoter, AddLearner} ->
+            [configuration EXCEPT
+               !.members = (s :> [disk |-> 0, promotes |-> order.operation = AddVoter, details |-> order.details]) @@ @]
+       [] order.operation = Promote -> [configuration EXCEPT !.voters = @ \cup {s}, !.members[s].promotes = FALSE]
+       [] order.operation = Remove ->
+            [configuration EXCEPT !.voters = @ \ {s},
+                                  !.members = [other \in (DOMAIN @) \ {s} |-> configuration.members[other]],
+                                  !.retired = @ \cup ({DiskOf(configuration, s)} \ {0})]
+       [] order.operation = Describe -> [configuration EXCEPT !.members[s].details = order.details]
+
 \* Log access by absolute index. A snapshot holds the state machine after entry `index`. The log starts after entry
-\* `from`, which may precede `index`. The snapshot's `term` and `members` are those of entry `from`.
+\* `from`, which may precede `index`. The snapshot's `term`, `end` and `configuration` are those of entry `from`.
+\*
+\* An entry's `origin` is the server that answers its request, and its `end` is the total size of all entries up to it.
+\* Its `change` is empty, or holds a new configuration.
 Last(snapshot, log) == snapshot.from + Len(log)
 TermAt(snapshot, log, index) == IF index = snapshot.from THEN snapshot.term ELSE log[index - snapshot.from].term
 LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))
+EndAt(snapshot, log, index) == IF index = snapshot.from THEN snapshot.end ELSE log[index - snapshot.from].end
 Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)
 
-\* The cluster configuration. The last entry's configuration is in effect, even if that entry is not committed.
-MembersAt(snapshot, log, index) ==
-  IF index = snapshot.from THEN snapshot.members ELSE log[index - snapshot.from].members
-Members(snapshot, log) == MembersAt(snapshot, log, Last(snapshot, log))
+\* The greatest index from `low` to `high` at which the log ends within `limit` bytes, or else `low`.
+RECURSIVE Within(_, _, _, _, _)
+Within(snapshot, log, low, high, limit) ==
+  IF low >= high \/ EndAt(snapshot, log, high) <= limit THEN high
+  ELSE LET middle == (low + high) \div 2
+       IN IF EndAt(snapshot, log, middle + 1) <= limit THEN Within(snapshot, log, middle + 1, high, limit)
+          ELSE Within(snapshot, log, low, middle, limit)
+
+\* The last index of a batch that follows `index`, ends by `last`, and has at most `count` entries and `bytes` bytes.
+BatchEnd(snapshot, log, index, last, count, bytes) ==
+  IF index < snapshot.from \/ index >= last THEN index
+  ELSE Within(snapshot, log, index + 1, Min(last, index + count), EndAt(snapshot, log, index) + bytes)
+
+\* The newest among `configuration` and those in `entries`.
+IsChange(entry) == entry.change # <<>>
+Newest(configuration, entries) ==
+  LET changes == SelectSeq(entries, IsChange)
+  IN IF changes = <<>> \/ changes[Len(changes)].change[1].index < configuration.index THEN configuration
+     ELSE changes[Len(changes)].change[1]
+ConfigurationAt(snapshot, log, index) ==
+  Newest(snapshot.configuration, Entries(snapshot, log, snapshot.from + 1, index))
 
 \* TRUE if the log already contains `entries`, starting after `index`.
 Holds(snapshot, log, index, entries) ==
   /\ index + Len(entries) <= Last(snapshot, log)
   /\ \A i \in 1..Len(entries) : log[index - snapshot.from + i].term = entries[i].term
 
-NoSnapshot == [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, members |-> Servers]
+\* The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
+\* entry of that term shows that the log is the same as that leader's up to the entry.
+Learned(snapshot, log, commit, index, term) ==
+  LET known == Min(index, Last(snapshot, log))
+  IN IF known > commit /\ TermAt(snapshot, log, known) = term THEN known ELSE commit
+
+NoSnapshot ==
+  [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, end |-> 0, configuration |-> NoConfiguration]
 
 \* The snapshot adjusted for a log that starts after entry `from`.
 Behind(snapshot, log, from) ==
-  [snapshot EXCEPT !.from = from, !.term = TermAt(snapshot, log, from), !.members = MembersAt(snapshot, log, from)]
+  [snapshot EXCEPT !.from = from, !.term = TermAt(snapshot, log, from), !.end = EndAt(snapshot, log, from),
+                   !.configuration = ConfigurationAt(snapshot, log, from)]
+
+\* The progress of the state machine: the index and term of the last applied entry, and the commit index.
+\* @typeAlias: mark = { index: Int, term: Int, commit: Int };
+\* @type: $mark;
+NoMark == [index |-> 0, term |-> 0, commit |-> 0]
+
+\* A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
+\* batch's writes up to it.
+IsRead(submission) == submission.request.command.reads
+IsWrite(submission) == ~submission.request.command.reads
+IsForwarded(submission) == submission.forwards
+IsRedirected(submission) == ~submission.forwards
 
 \* Replies to clients: a redirect to the leader, the outcome of an applied command, or the result of a read.
-IsRead(request) == request.command.reads
-IsWrite(request) == ~request.command.reads
-HasRequest(entry) == entry.request.client # Nobody
-
 RedirectFor(request, leader) ==
   [kind |-> Redirect, client |-> request.client, number |-> request.number, leader |-> leader]
 
@@ -110,14 +243,14 @@ ReadFor(machine, index, request) ==
 
 (*
 --mpcal Raft {
-  \* The receiving side of the network: one FIFO link per sender.
+  \* The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
   mapping macro Inbox {
     read {
-      with (from \in {s \in Servers : $variable[s] # <<>>}) {
-        with (message = Head($variable[from])) {
-          $variable[from] := Tail($variable[from]);
-          yield message;
-        };
+      with (from \in {s \in Servers : $variable[s] # <<>>};
+            link = $variable[from];
+            i \in {i \in 1..Len(link) : \A j \in 1..(i - 1) : link[j].message.kind = InstallSnapshot}) {
+        $variable[from] := SubSeq(link, 1, i - 1) \o SubSeq(link, i + 1, Len(link));
+        yield link[i];
       };
     }
     write {
@@ -134,7 +267,7 @@ ReadFor(machine, index, request) ==
     write {
       with (lost \in IF Lossy THEN SUBSET (DOMAIN $value) ELSE {{}}) {
         yield [to \in Servers |-> [from \in Servers |->
-                 IF /\ to \in (DOMAIN $value) \ lost /\ from = $value[to].from
+                 IF /\ to \in (DOMAIN $value) \ lost /\ from = $value[to].message.from
                     /\ Len($variable[to][from]) < Capacity
                  THEN Append($variable[to][from], $value[to])
                  ELSE $variable[to][from]]];
@@ -142,14 +275,24 @@ ReadFor(machine, index, request) ==
     }
   }
 
-  \* A server's queue of client requests. A read takes all queued requests as a batch. A write may be lost.
-  mapping macro Queued {
+  \* The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
+  mapping macro Submitted {
     read {
       await $variable # <<>>;
       with (all = $variable) {
         $variable := <<>>;
-        yield all;
+        yield [i \in 1..Len(all) |-> [request |-> all[i], forwards |-> Forwarding, end |-> i]];
       };
+    }
+    write {
+      assert FALSE;
+    }
+  }
+
+  \* The sending side of that queue. A request may be lost.
+  mapping macro Queued {
+    read {
+      assert FALSE;
     }
     write {
       either {
@@ -173,17 +316,71 @@ ReadFor(machine, index, request) ==
     }
   }
 
-  \* An operator's request for a membership change: add `server` if `decides` is TRUE, and remove it otherwise.
-  mapping macro Wanted {
+  \* An event like those of `Sometimes` that has two forms.
+  mapping macro Either {
     read {
       await $variable > 0;
       $variable := $variable - 1;
-      with (server \in Servers; decides \in BOOLEAN) {
-        yield [server |-> server, decides |-> decides];
+      with (form \in BOOLEAN) {
+        yield form;
       };
     }
     write {
       assert FALSE;
+    }
+  }
+
+  \* An operator's request to change the membership or the leader.
+  mapping macro Wanted {
+    read {
+      await $variable > 0;
+      $variable := $variable - 1;
+      with (operation \in Operations; server \in Servers) {
+        yield NewOrder(operation, server);
+      };
+    }
+    write {
+      assert FALSE;
+    }
+  }
+
+  \* The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
+  \* that each server has had.
+  mapping macro Origin {
+    read {
+      with (disk = self + NumServers * $variable[self];
+            bound = Founded /\ $variable[self] = 0;
+            founders = IF self <= Founders THEN 1..Founders ELSE {}) {
+        $variable[self] := $variable[self] + 1;
+        yield [identity |-> [server |-> self, disk |-> disk, cluster |-> disk],
+               configuration |-> [index |-> 0, cluster |-> IF bound THEN 1 ELSE 0, voters |-> founders, retired |-> {},
+                                  members |-> [s \in founders |-> [NewMember EXCEPT !.disk = IF bound THEN s ELSE 0]]]];
+      };
+    }
+    write {
+      assert FALSE;
+    }
+  }
+
+  \* A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
+  mapping macro Marked {
+    read {
+      with (mark \in {NoMark, $variable[self]}) {
+        yield mark;
+      };
+    }
+    write {
+      yield [$variable EXCEPT ![self] = [$value EXCEPT !.commit = 0]];
+    }
+  }
+
+  \* The reason for which each server has halted.
+  mapping macro Reported {
+    read {
+      assert FALSE;
+    }
+    write {
+      yield (self :> $value) @@ $variable;
     }
   }
 
@@ -275,22 +472,37 @@ ReadFor(machine, index, request) ==
     }
   }
 
+  \* Sends each server its message, in an envelope with the identities of this server's cluster and disk. The envelope
+  \* also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
+  \* is committed, or was acknowledged in the message's term. A greeting and its response have no term.
+  macro Send(messages) {
+    with (all = messages) {
+      send := [s \in DOMAIN all |->
+                 [message |-> all[s], disk |-> identity.disk,
+                  cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                  yourDisk |-> DiskOf(configuration, s),
+                  yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                    IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+    };
+  }
+
   \* Sends each server in `to` as many entries as its window allows. With no entries to send, the message is a
   \* heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
   \* response (pipelining).
   macro Replicate(to) {
     with (all = log \o fresh;
-          upTo = [s \in Servers |-> Min(Last(snapshot, all), match[s] + Window)]) {
-      send := [s \in to |->
-                 IF next[s] <= snapshot.from
-                 THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                       snapshot |-> Behind(snapshot, all, snapshot.index)]
-                 ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
-                       previousTerm |-> TermAt(snapshot, all, next[s] - 1),
-                       entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit, round |-> round]];
-      next := [s \in Servers |-> IF s \notin to THEN next[s]
-                                 ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
-                                 ELSE Max(next[s], upTo[s] + 1)];
+          upTo = [s \in to |-> BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
+      Send([s \in to |->
+              IF next[s] <= snapshot.from
+              THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                    snapshot |-> Behind(snapshot, all, snapshot.index)]
+              ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
+                    previousTerm |-> TermAt(snapshot, all, next[s] - 1),
+                    entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit, round |-> round,
+                    held |-> held]]);
+      next := [s \in DOMAIN next |-> IF s \notin to THEN next[s]
+                                     ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                                     ELSE Max(next[s], upTo[s] + 1)];
     };
   }
 
@@ -306,10 +518,10 @@ ReadFor(machine, index, request) ==
   \* Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `wanted`,
   \* sent as `inSpite`, marks an election for a leadership transfer, which overrides lease promises.
   macro AskForVotes(wanted) {
-    votes := {self};
-    send := [s \in Servers \ {self} |->
-               [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> wanted,
-                last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]];
+    votes := [s \in {self} \cap configuration.voters |-> identity.disk];
+    Send([s \in configuration.voters \ {self} |->
+            [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> wanted,
+             last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]]);
   }
 
   macro StartElection(wanted) {
@@ -321,31 +533,61 @@ ReadFor(machine, index, request) ==
     AskForVotes(wanted);
   }
 
-  \* Becomes the leader and appends a no-op entry, whose commit also commits the entries of earlier terms.
+  \* Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
+  macro AppendChange(change) {
+    with (all = log \o fresh;
+          index = Last(snapshot, all) + 1;
+          entry = [term |-> term, request |-> NoRequest, origin |-> Nobody, end |-> EndAt(snapshot, all, index - 1),
+                   change |-> IF change = <<>> THEN <<>> ELSE <<[change[1] EXCEPT !.index = index]>>]) {
+      fresh := Append(fresh, entry);
+      configuration := Newest(configuration, <<entry>>);
+      with (others = (DOMAIN configuration.members) \ {self}) {
+        next := [s \in others |-> IF s \in DOMAIN next THEN next[s] ELSE index];
+        match := [s \in others |-> Reached(match, s)];
+        heard := [s \in others |-> Reached(heard, s)];
+        resent := [s \in others |-> Reached(resent, s)];
+        Replicate(others);
+      };
+    };
+  }
+
+  \* Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
+  \* uses this entry to give the cluster its identity, and to bind the members that have elected it.
   macro Lead() {
     role := Leader;
     leader := self;
-    handing := FALSE;
+    quorum := TRUE;
     first := Last(snapshot, log) + 1;
-    fresh := <<[term |-> term, members |-> Members(snapshot, log), request |-> NoRequest]>>;
-    next := [s \in Servers |-> first];
-    match := [s \in Servers |-> 0];
-    heard := [s \in Servers |-> 0];
-    resent := [s \in Servers |-> 0];
-    Replicate(Servers \ {self});
+    with (founded = [Bound(configuration, votes) EXCEPT !.cluster = IF @ = 0 THEN identity.cluster ELSE @]) {
+      AppendChange(IF founded = configuration THEN <<>> ELSE <<founded>>);
+    };
   }
 
-  \* Steps down to follower in a newer term. A deposed leader persists the entries that it has already sent.
-  macro Join(newer) {
-    term := newer;
-    vote := Nobody;
+  \* Becomes a follower without a leader. A deposed leader persists the entries that it has already sent.
+  macro StepDown() {
+    if (role = Leader) {
+      election := TRUE;
+      log := log \o fresh;
+      fresh := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+      next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
+    };
     role := Follower;
     leader := Nobody;
     reads := <<>>;
-    if (fresh # <<>>) {
-      log := log \o fresh;
-      fresh := <<>>;
-    };
+  }
+
+  \* Steps down to follower in a newer term.
+  macro Join(newer) {
+    term := newer;
+    vote := Nobody;
+    StepDown();
+  }
+
+  macro Halt(reason) {
+    StepDown();
+    role := Halted;
+    election := TRUE;
+    fate := reason;
   }
 
   \* Advances the commit index to the greatest index that a quorum has on disk. The leader counts only its own persisted
@@ -353,7 +595,7 @@ ReadFor(machine, index, request) ==
   \* overwrite an entry of an earlier term (figure 8 of the paper).
   macro Commit() {
     with (all = log \o fresh;
-          index = ByQuorum([match EXCEPT ![self] = Last(snapshot, log)], Members(snapshot, all))) {
+          index = ByQuorum((self :> Last(snapshot, log)) @@ match, configuration.voters)) {
       if (index > commit /\ TermAt(snapshot, all, index) = term) {
         commit := index;
       };
@@ -366,7 +608,7 @@ ReadFor(machine, index, request) ==
     with (free = promise;
           granted = /\ \/ m.lastTerm > LastTerm(snapshot, log)
                        \/ m.lastTerm = LastTerm(snapshot, log) /\ m.last >= Last(snapshot, log)
-                    /\ m.term = term
+                    /\ m.term = term /\ configuration.voters # {}
                     /\ IF m.ballot > term THEN leader = Nobody ELSE vote \in {Nobody, m.from}
                     /\ free \/ m.inSpite) {
       if (granted /\ m.ballot = term) {
@@ -375,18 +617,17 @@ ReadFor(machine, index, request) ==
       };
       \* A rejection is sent only to a candidate with a stale term, which learns the current term from it.
       if (granted \/ m.term < term) {
-        send := [s \in {m.from} |->
-                   [kind |-> Vote, from |-> self, term |-> term, ballot |-> m.ballot, granted |-> granted]];
+        Send(m.from :> [kind |-> Vote, from |-> self, term |-> term, ballot |-> m.ballot, granted |-> granted]);
       };
     };
   }
 
   \* Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
   \* counted as a vote.
-  macro HandleVote(m) {
-    if (role = Candidate /\ m.granted /\ m.term = term /\ m.ballot = ballot) {
-      votes := votes \cup {m.from};
-      if (IsQuorum(votes, Members(snapshot, log))) {
+  macro HandleVote(m, disk) {
+    if (role = Candidate /\ m.granted /\ m.term = term /\ m.ballot = ballot /\ Counts(configuration, m.from, disk)) {
+      votes := (m.from :> disk) @@ votes;
+      if (IsQuorum(DOMAIN votes, configuration.voters)) {
         if (ballot > term) {
           StartElection(FALSE);
         } else {
@@ -398,10 +639,21 @@ ReadFor(machine, index, request) ==
 
   macro FollowLeader(m) {
     role := Follower;
-    leader := m.from;
+    if (leader # m.from) {
+      leader := m.from;
+    };
     election := TRUE;
     if (LeaseReads) {
       promise := m.from;
+    };
+  }
+
+  \* Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
+  macro Witness(indices) {
+    with (known = indices) {
+      if (known # held /\ \E disk \in DOMAIN known : known[disk] > Reached(held, disk)) {
+        held := [disk \in DOMAIN known |-> Max(known[disk], Reached(held, disk))];
+      };
     };
   }
 
@@ -413,17 +665,22 @@ ReadFor(machine, index, request) ==
           until = m.previous + Len(m.entries)) {
       if (m.term = term) {
         FollowLeader(m);
+        Witness(m.held);
       };
       if (fits) {
         if (~Holds(snapshot, log, m.previous, m.entries)) {
           log := Entries(snapshot, log, snapshot.from + 1, m.previous) \o m.entries;
+          if (configuration.index > m.previous) {
+            configuration := Newest(snapshot.configuration, log);
+          } else if (\E i \in 1..Len(m.entries) : IsChange(m.entries[i])) {
+            configuration := Newest(configuration, m.entries);
+          };
         };
         commit := Max(commit, Min(m.commit, until));
       };
-      send := [s \in {m.from} |->
-                 [kind |-> Appended, from |-> self, term |-> term, fits |-> fits, round |-> m.round,
-                  index |-> IF fits THEN until
-                            ELSE IF m.previous > Last(snapshot, log) THEN Last(snapshot, log) ELSE commit]];
+      Send(m.from :> [kind |-> Appended, from |-> self, term |-> term, fits |-> fits, round |-> m.round,
+                      index |-> IF fits THEN until
+                                ELSE IF m.previous > Last(snapshot, log) THEN Last(snapshot, log) ELSE commit]);
     };
   }
 
@@ -439,10 +696,49 @@ ReadFor(machine, index, request) ==
         commit := m.snapshot.index;
         applied := m.snapshot.index;
         machine := m.snapshot.machine;
+        settled := m.snapshot.configuration;
+        configuration := Newest(settled, log);
+        mark := [index |-> applied, term |-> m.snapshot.term, commit |-> commit];
       };
-      send := [s \in {m.from} |->
-                 [kind |-> Appended, from |-> self, term |-> term, fits |-> TRUE, round |-> m.round,
-                  index |-> m.snapshot.index]];
+      Send(m.from :> [kind |-> Appended, from |-> self, term |-> term, fits |-> TRUE, round |-> m.round,
+                      index |-> m.snapshot.index]);
+    };
+  }
+
+  \* Tells the target of a leadership transfer to start an election, once its log is complete.
+  macro OfferLeadership() {
+    if (match[heir] = Last(snapshot, log \o fresh)) {
+      handing := TRUE;
+      Send(heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]);
+    };
+  }
+
+  \* Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
+  macro HandOver(to) {
+    heir := to;
+    quorum := TRUE;
+    OfferLeadership();
+  }
+
+  \* Carries out an operator's request, or drops it. A change waits until the previous change and an entry of the
+  \* current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
+  \* voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
+  macro HandleOrder(order) {
+    with (s = order.server; rest = configuration.voters \ {order.server}) {
+      if (role = Leader /\ heir = Nobody /\ order.base \in {0, configuration.index}) {
+        if (order.operation = MoveLeader) {
+          if (s \in configuration.voters \ {self}) {
+            HandOver(s);
+          };
+        } else if (/\ commit >= Max(first, configuration.index)
+                   /\ (s \in DOMAIN configuration.members) = (order.operation \notin {AddVoter, AddLearner})
+                   /\ order.operation = Promote =>
+                        s \notin configuration.voters \cup silent /\ match[s] >= Max(first, commit - Window)
+                   /\ order.operation = Remove =>
+                        IsQuorum({v \in rest \ silent : DiskOf(configuration, v) # 0}, rest)) {
+          AppendChange(<<Reconfigured(configuration, order)>>);
+        };
+      };
     };
   }
 
@@ -451,177 +747,322 @@ ReadFor(machine, index, request) ==
   \* earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
   \* failed.
   macro HandleAppended(m) {
-    if (role = Leader /\ m.term = term) {
-      heard[m.from] := Max(heard[m.from], m.round);
-      if (LeaseReads) {
-        promised := [round |-> m.round, heard |-> m.from];
-      };
-      if (m.fits) {
-        match[m.from] := Max(match[m.from], m.index);
-        Commit();
-      } else if (m.round >= resent[m.from]) {
-        BeginRound();
-        next[m.from] := m.index + 1;
-        resent[m.from] := round;
-      };
+    heard[m.from] := Max(heard[m.from], m.round);
+    active := active \cup {m.from} || silent := silent \ {m.from};
+    if (LeaseReads) {
+      promised := [round |-> m.round, heard |-> m.from];
+    };
+    if (m.fits) {
+      match[m.from] := Max(match[m.from], m.index);
+      Commit();
+    } else if (m.round >= resent[m.from]) {
+      BeginRound();
+      next[m.from] := m.index + 1;
+      resent[m.from] := round;
+    };
+    with (all = log \o fresh) {
       if (\/ next[m.from] <= snapshot.from
           \/ m.fits /\ match[m.from] < snapshot.from
-          \/ next[m.from] <= Min(Last(snapshot, log \o fresh), match[m.from] + Window)) {
+          \/ next[m.from] <= BatchEnd(snapshot, all, match[m.from], Last(snapshot, all), Window, WindowBytes)) {
         Replicate({m.from});
       };
     };
-  }
-
-  \* Handles a batch of client requests. Writes become log entries. Reads use the ReadIndex protocol: they wait until a
-  \* quorum confirms a new heartbeat round. `leads` means that the leader holds a lease, so no other leader can have
-  \* committed anything and no round is needed.
-  macro HandleRequests(batch) {
-    if (role = Leader) {
-      with (writes = SelectSeq(batch, IsWrite);
-            gets = SelectSeq(batch, IsRead);
-            members = Members(snapshot, log \o fresh);
-            leads = ~handing /\ IsQuorum({self} \cup promised, members)) {
-        fresh := fresh \o [i \in 1..Len(writes) |-> [term |-> term, members |-> members, request |-> writes[i]]];
-        if (gets # <<>>) {
-          if (~leads) {
-            BeginRound();
-          };
-          reads := Append(reads, [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first), requests |-> gets]);
-        };
-        if (writes # <<>> \/ ~leads) {
-          Replicate(Servers \ {self});
-        };
-      };
-    } else {
-      answer := [i \in 1..Len(batch) |-> RedirectFor(batch[i], leader)];
+    if (heir = m.from) {
+      OfferLeadership();
+    } else if (configuration.members[m.from].promotes) {
+      HandleOrder(NewOrder(Promote, m.from));
     };
   }
 
-  \* A single-server membership change. It waits until the previous change and an entry of the current term are
-  \* committed.
-  macro ChangeMembers(wish) {
-    with (all = log \o fresh;
-          members = Members(snapshot, all);
-          changed = IF wish.decides THEN members \cup {wish.server} ELSE members \ {wish.server}) {
-      if (changed # members) {
-        await commit >= first /\ MembersAt(snapshot, all, commit) = members;
-        fresh := Append(fresh, [term |-> term, members |-> changed, request |-> NoRequest]);
-        Replicate(Servers \ {self});
+  \* Handles a batch of client requests that the server `origin` will answer. Writes become log entries. Reads use the
+  \* ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
+  \* lease, so no other leader can have committed anything and no round is needed.
+  macro HandleRequests(batch, origin) {
+    with (writes = SelectSeq(batch, IsWrite);
+          gets = SelectSeq(batch, IsRead);
+          end = IF fresh = <<>> THEN EndAt(snapshot, log, Last(snapshot, log)) ELSE fresh[Len(fresh)].end;
+          leads = ~handing /\ IsQuorum({self} \cup promised, configuration.voters)) {
+      fresh := fresh \o [i \in 1..Len(writes) |-> [term |-> term, request |-> writes[i].request, origin |-> origin,
+                                                   end |-> end + writes[i].end, change |-> <<>>]];
+      if (gets # <<>>) {
+        if (~leads) {
+          BeginRound();
+        };
+        reads := Append(reads, [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first), origin |-> origin,
+                                requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
+      };
+      if (writes # <<>> \/ ~leads) {
+        Replicate(DOMAIN next);
       };
     };
   }
 
-  \* A Raft server. The parameters `term`, `vote`, `log` and `snapshot` are persistent. `leader` and `machine`, the
-  \* state machine, are volatile; they are parameters so that the surrounding program can read them.
+  \* Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
+  \* requests are dropped, and their clients retry.
+  macro PassOn(batch) {
+    with (forwarded = SelectSeq(batch, IsForwarded); redirected = SelectSeq(batch, IsRedirected)) {
+      if (forwarded # <<>> /\ leader # Nobody) {
+        Send(leader :> [kind |-> Forward, from |-> self, term |-> term, batch |-> forwarded]);
+      };
+      if (redirected # <<>>) {
+        answer := [i \in 1..Len(redirected) |-> RedirectFor(redirected[i].request, leader)];
+      };
+    };
+  }
+
+  \* Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
+  \* make the round trip so that a restarted follower cannot take the index for that of later reads.
+  macro HandleCommitted(m) {
+    if (role = Follower /\ m.term = term) {
+      commit := Learned(snapshot, log, commit, m.index, term);
+      if (m.requests # <<>>) {
+        reads := Append(reads, [round |-> 0, from |-> m.index, origin |-> self, requests |-> m.requests]);
+      };
+    };
+  }
+
+  \* Binds a member to the first disk that responds, which leaves the voters as they are, and ignores any other disk.
+  macro HandleResponse(m, disk) {
+    if (m.term = term /\ m.from \in DOMAIN next) {
+      if (DiskOf(configuration, m.from) = 0) {
+        AppendChange(<<Bound(configuration, m.from :> disk)>>);
+      };
+      if (DiskOf(configuration, m.from) = disk) {
+        HandleAppended(m);
+      };
+    };
+  }
+
+  \* Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
+  \* a later entry may add it again.
+  macro HandleStanding(theirs) {
+    if (identity.disk \in theirs.retired /\ self \notin DOMAIN theirs.members /\ theirs.index >= configuration.index) {
+      Halt(Dismissed);
+    };
+  }
+
+  \* Handles a message from a server of this cluster, whose disk is `disk`.
+  macro HandleMessage(m, disk) {
+    if (m.term > term) {
+      Join(m.term);
+    };
+    if (m.kind = RequestVote) {
+      HandleRequestVote(m);
+    } else if (m.kind = Vote) {
+      HandleVote(m, disk);
+    } else if (m.kind = AppendEntries) {
+      HandleAppendEntries(m);
+    } else if (m.kind = Appended) {
+      HandleResponse(m, disk);
+    } else if (m.kind = InstallSnapshot) {
+      HandleInstallSnapshot(m);
+    } else if (m.kind = TimeoutNow) {
+      if (role = Follower /\ m.term = term) {
+        StartElection(TRUE);
+      };
+    } else if (m.kind = Forward) {
+      if (m.from \in DOMAIN next /\ heir = Nobody) {
+        HandleRequests(m.batch, m.from);
+      };
+    } else if (m.kind = Propose) {
+      HandleOrder(m.order);
+    } else if (m.kind = Committed) {
+      HandleCommitted(m);
+    } else if (m.kind = Standing) {
+      HandleStanding(m.configuration);
+    };
+  }
+
+  \* Compares an envelope with this server's own state, and handles its message only if they agree. A peer may not have
+  \* learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
+  \* opinion of its disk.
+  macro Receive(envelope) {
+    with (message = envelope.message) {
+      if (message.kind = Hello) {
+        Send(message.from :> [kind |-> Standing, from |-> self, term |-> 0, configuration |-> settled]);
+      };
+      if (envelope.cluster # settled.cluster /\ envelope.cluster # 0 /\ settled.cluster # 0) {
+        strangers := strangers \cup {message.from};
+        if (IsQuorum(strangers, configuration.voters)) {
+          Halt(OtherCluster);
+        };
+      } else if (/\ envelope.yourDisk # identity.disk /\ envelope.yourDisk # 0 /\ leader = Nobody
+                 /\ settled.cluster = 0 \/ DiskOf(configuration, self) # identity.disk) {
+        Halt(OtherDisk);
+      } else if (/\ envelope.yourDisk = identity.disk /\ envelope.yourIndex > Last(snapshot, log)
+                 /\ message.term = 0 \/ message.term >= term) {
+        Halt(OldCopy);
+      } else {
+        if (message.from \in strangers) {
+          strangers := strangers \ {message.from};
+        };
+        HandleMessage(message, envelope.disk);
+      };
+    };
+  }
+
+  \* Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
+  macro AnnounceRemovals(before) {
+    Send([s \in (DOMAIN before.members) \ ((DOMAIN settled.members) \cup {self}) |->
+            [kind |-> Standing, from |-> self, term |-> 0, configuration |-> settled]]);
+    if (self \notin DOMAIN settled.members /\ self \notin DOMAIN configuration.members) {
+      Replicate(DOMAIN next);
+      Send(Best(match, configuration.voters) :> [kind |-> TimeoutNow, from |-> self, term |-> term]);
+      Halt(Dismissed);
+    };
+  }
+
+  \* A Raft server. The parameters `identity`, `term`, `vote`, `log`, `snapshot` and `held` are persistent. `leader`,
+  \* `configuration`, `settled` and `machine`, the state machine, are volatile; they are parameters so that the
+  \* surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
+  \* committed, and `settled` is the last one that is applied.
   archetype Server(
     ref inbox[_],
     ref send,
     ref requests[_],
     ref answer,
     ref election,
+    ref quorum,
     ref promise,
     ref promised,
     ref heartbeat,
     ref change,
     ref transfer,
     ref crash,
-    ref leader,
+    ref loss,
+    ref origin,
+    ref mark,
+    ref fate,
+    ref identity,
     ref term,
     ref vote,
     ref log,
     ref snapshot,
+    ref held,
+    ref leader,
+    ref configuration,
+    ref settled,
     ref machine
   )
   variables
     role = Follower;
     \* The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
     ballot = 0;
-    votes = {};
+    \* The disk of each server that has granted its vote.
+    votes = NoneReached;
     \* Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
     \* disk.
     fresh = <<>>;
-    \* Leader only: nextIndex and matchIndex of each follower.
-    next = [s \in Servers |-> 1];
-    match = [s \in Servers |-> 0];
-    \* Leader only: the index of the no-op entry that began this term.
+    \* Leader only: nextIndex and matchIndex of each other member.
+    next = NoneReached;
+    match = NoneReached;
+    \* Leader only: the index of the entry that began this term.
     first = 0;
     \* Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
     round = 0;
-    heard = [s \in Servers |-> 0];
+    heard = NoneReached;
     \* Leader only: the round of the latest retransmission to each follower.
-    resent = [s \in Servers |-> 0];
-    \* Leader only: pending batches of reads, each with the round that confirms it and its read index (`from`).
-    reads = <<>>;
-    \* Leader only: TRUE once a leadership transfer has begun, after which the lease must not be used.
+    resent = NoneReached;
+    \* Leader only: the members that have responded since the last quorum check, and those that have not responded since
+    \* the check before it.
+    active = {};
+    silent = {};
+    \* Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
+    \* start an election, after which the lease must not be used.
+    heir = Nobody;
     handing = FALSE;
+    \* Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
+    reads = <<>>;
+    \* The servers whose last message came from another cluster.
+    strangers = {};
     \* commitIndex and lastApplied.
     commit = 0;
     applied = 0;
   {
     start:
-      role := Follower
-      || leader := Nobody
-      || ballot := 0
-      || votes := {}
-      || fresh := <<>>
-      || reads := <<>>
-      || handing := FALSE;
-      next := [s \in Servers |-> 1]
-      || match := [s \in Servers |-> 0]
-      || heard := [s \in Servers |-> 0]
-      || resent := [s \in Servers |-> 0];
+      role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
+      fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+      next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
+      if (identity = NoIdentity) {
+        with (beginning = origin) {
+          identity := beginning.identity;
+          if (snapshot.configuration = NoConfiguration) {
+            snapshot := [snapshot EXCEPT !.configuration = beginning.configuration];
+          };
+        };
+      };
       round := 0 || first := 0 || machine := snapshot.machine;
-      commit := snapshot.index || applied := snapshot.index;
+      with (marked = mark) {
+        commit := Learned(snapshot, log, snapshot.index, marked.index, marked.term) || applied := snapshot.index;
+      };
+      configuration := Newest(snapshot.configuration, log);
+      settled := ConfigurationAt(snapshot, log, commit);
+      mark := [index |-> applied, term |-> TermAt(snapshot, log, applied), commit |-> commit];
 
     serve:
-      while (TRUE) {
+      while (role # Halted) {
         either {
-          \* Handle one message from another server. The last branch handles `TimeoutNow`.
-          with (m = inbox[self]) {
-            if (m.term > term) {
-              Join(m.term);
-            };
-            if (m.kind = RequestVote) {
-              HandleRequestVote(m);
-            } else if (m.kind = Vote) {
-              HandleVote(m);
-            } else if (m.kind = AppendEntries) {
-              HandleAppendEntries(m);
-            } else if (m.kind = Appended) {
-              HandleAppended(m);
-            } else if (m.kind = InstallSnapshot) {
-              HandleInstallSnapshot(m);
-            } else if (role = Follower /\ m.term = term) {
-              StartElection(TRUE);
-            };
+          \* Handle one message from another server.
+          with (envelope = inbox[self]) {
+            Receive(envelope);
           };
         } or {
-          \* Election timeout: start a pre-vote or an election, once any lease promise has expired.
+          \* Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
+          \* election. So does a voter whose removal is not yet committed, because no other log may be good enough.
           await role # Leader;
-          await self \in Members(snapshot, log);
           await election;
           await promise;
           election := TRUE;
-          if (PreVote) {
-            role := Candidate;
-            leader := Nobody;
-            ballot := term + 1;
-            AskForVotes(FALSE);
-          } else {
-            StartElection(FALSE);
+          StepDown();
+          if (\/ Counts(configuration, self, identity.disk)
+              \/ Counts(settled, self, identity.disk) /\ self \notin DOMAIN configuration.members) {
+            if (configuration.voters = {self}) {
+              StartElection(FALSE);
+              Lead();
+            } else if (PreVote) {
+              role := Candidate;
+              ballot := term + 1;
+              AskForVotes(FALSE);
+            } else {
+              StartElection(FALSE);
+            };
           };
         } or {
-          \* Send a heartbeat.
+          \* Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
           await role = Leader;
-          await heartbeat;
+          await quorum;
+          if (IsQuorum(active \cup {self}, configuration.voters)) {
+            silent := (DOMAIN next) \ active || active := {} || heir := Nobody;
+            quorum := TRUE;
+          } else {
+            StepDown();
+          };
+        } or {
+          \* Send a heartbeat. A regular one also records how far each member's disk has come.
+          await role = Leader;
+          with (regular = heartbeat) {
+            if (regular) {
+              Witness(Holdings(configuration, (self :> commit) @@ match, commit));
+            };
+          };
           if (LeaseReads) {
             BeginRound();
           };
-          Replicate(Servers \ {self});
+          Replicate(DOMAIN next);
+        } or {
+          \* Greet the other members while there is no leader.
+          await leader = Nobody;
+          await heartbeat;
+          Send([s \in (DOMAIN configuration.members) \ {self} |-> [kind |-> Hello, from |-> self, term |-> 0]]);
         } or {
           \* Handle all queued client requests.
+          await heir = Nobody;
           with (batch = requests[self]) {
-            HandleRequests(batch);
+            if (role = Leader) {
+              HandleRequests(batch, self);
+            } else {
+              PassOn(batch);
+            };
           };
         } or {
           \* Persist the leader's unstable entries, in parallel with their replication.
@@ -630,56 +1071,90 @@ ReadFor(machine, index, request) ==
           fresh := <<>>;
           Commit();
         } or {
-          \* Apply a batch of committed entries. The leader replies to their clients.
+          \* Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
           await applied < commit;
-          with (done = Entries(snapshot, log \o fresh, applied + 1, Min(commit, applied + Batch))) {
+          with (all = log \o fresh;
+                done = Entries(snapshot, all, applied + 1, BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes));
+                before = settled;
+                served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
             machine := CarryOutAll(machine, applied + 1, done);
             applied := applied + Len(done);
-            with (served = SelectSeq(done, HasRequest)) {
-              if (role = Leader /\ served # <<>>) {
-                answer := [i \in 1..Len(served) |-> AnswerFor(machine, applied, served[i].request)];
+            settled := Newest(before, done);
+            mark := [index |-> applied, term |-> done[Len(done)].term, commit |-> commit];
+            if (served # <<>>) {
+              answer := [i \in 1..Len(served) |-> AnswerFor(machine, applied, served[i].request)];
+            };
+            if (role = Leader /\ Len(served) < Len(done)) {
+              Send([s \in {done[i].origin : i \in 1..Len(done)} \cap DOMAIN next |->
+                      [kind |-> Committed, from |-> self, term |-> term, index |-> commit, requests |-> <<>>]]);
+              if (settled.index # before.index \/ self \notin DOMAIN settled.members) {
+                AnnounceRemovals(before);
               };
             };
           };
         } or {
-          \* Answer the oldest batch of reads, once its round is confirmed and its read index is applied. A lease read
-          \* has round 0, so it needs no confirmation.
+          \* Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
+          \* is applied. A read with round 0 needs no confirmation.
           await reads # <<>>;
           with (read = Head(reads)) {
-            await ByQuorum([heard EXCEPT ![self] = round], Members(snapshot, log \o fresh)) >= read.round;
+            await IF read.round = 0 THEN TRUE
+                  ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round;
             await applied >= read.from;
             reads := Tail(reads);
-            answer := [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])];
-          };
-        } or {
-          \* Take a snapshot and compact the log.
-          await applied - snapshot.from > 2 * Keep /\ applied <= Last(snapshot, log);
-          snapshot := [Behind(snapshot, log, applied - Keep) EXCEPT !.index = applied, !.machine = machine]
-          || log := Entries(snapshot, log, applied - Keep + 1, Last(snapshot, log));
-          \* A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
-          \* avoids sending a snapshot to a server that is down.
-          next := [s \in Servers |-> Max(next[s], snapshot.from + 1)];
-        } or {
-          \* Handle an operator's membership change. The leader cannot remove itself.
-          with (wish = change) {
-            if (role = Leader /\ wish.server # self) {
-              ChangeMembers(wish);
+            if (read.origin = self) {
+              answer := [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])];
+            } else {
+              Send(read.origin :> [kind |-> Committed, from |-> self, term |-> term, index |-> read.from,
+                                   requests |-> read.requests]);
             };
           };
         } or {
-          \* Transfer leadership: tell a follower whose log is complete to start an election immediately.
-          await role = Leader;
-          await transfer;
-          with (heir \in {s \in Members(snapshot, log \o fresh) \ {self} : match[s] = Last(snapshot, log \o fresh)}) {
-            handing := TRUE;
-            send := [s \in {heir} |-> [kind |-> TimeoutNow, from |-> self, term |-> term]];
+          \* Take a snapshot and compact the log.
+          await applied <= Last(snapshot, log);
+          with (end = EndAt(snapshot, log, applied)) {
+            await applied - snapshot.from > 2 * Keep \/ end - snapshot.end > 2 * KeepBytes;
+            with (from = Max(applied - Keep, Within(snapshot, log, snapshot.from + 1, applied, end - KeepBytes))) {
+              snapshot := [Behind(snapshot, log, from) EXCEPT !.index = applied, !.machine = machine]
+              || log := Entries(snapshot, log, from + 1, Last(snapshot, log));
+            };
           };
+          \* A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
+          \* avoids sending a snapshot to a server that is down.
+          next := [s \in DOMAIN next |-> Max(next[s], snapshot.from + 1)];
+        } or {
+          \* Handle an operator's request. A follower forwards one that cannot take effect twice.
+          await role = Leader => commit >= Max(first, configuration.index);
+          with (order = change) {
+            if (role = Leader) {
+              HandleOrder(order);
+            } else if (leader # Nobody /\ order.base # 0) {
+              Send(leader :> [kind |-> Propose, from |-> self, term |-> term, order |-> order]);
+            };
+          };
+        } or {
+          \* Transfer leadership to the voter with the longest log.
+          await role = Leader /\ heir = Nobody /\ configuration.voters # {self};
+          await transfer;
+          HandOver(Best(match, configuration.voters \ {self}));
         } or {
           \* Crash and restart, which resets all volatile state.
           await crash;
           goto start;
+        } or {
+          \* Lose the disk, and restart with an empty one or with a copy that lacks the log.
+          await loss;
+          if (Wipes) {
+            identity := NoIdentity || term := 0 || vote := Nobody || snapshot := NoSnapshot || held := NoneReached;
+          };
+          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || fresh := <<>> || role := Follower;
+          commit := snapshot.index || applied := snapshot.index || machine := snapshot.machine;
+          goto start;
         };
       };
+
+    \* Leave time for the last messages and replies to get out.
+    leave:
+      await election;
   }
 
   \* A client session, with one command in flight. `number` is the command's sequence number, and `seen` the log index
@@ -744,6 +1219,11 @@ ReadFor(machine, index, request) ==
     crashes = Crashes;
     changes = Changes;
     transfers = Transfers;
+    checks = Checks;
+    losses = Losses;
+    origins = [server \in Servers |-> 0];
+    marks = [server \in Servers |-> NoMark];
+    fates = [server \in {} |-> Dismissed];
 
   fair process (server \in Servers) == instance Server(
     ref network[_],
@@ -751,30 +1231,44 @@ ReadFor(machine, index, request) ==
     ref requests[_],
     ref replies,
     ref timeouts,
+    ref checks,
     ref promises,
     ref promises,
     ref heartbeats,
     ref changes,
     ref transfers,
     ref crashes,
-    Nobody,
+    ref losses,
+    ref origins,
+    ref marks,
+    ref fates,
+    NoIdentity,
     0,
     Nobody,
     <<>>,
     NoSnapshot,
+    NoneReached,
+    Nobody,
+    NoConfiguration,
+    NoConfiguration,
     NewMachine
   )
     mapping @1[_] via Inbox
     mapping @2 via Post
-    mapping @3[_] via Queued
+    mapping @3[_] via Submitted
     mapping @4 via Told
     mapping @5 via Sometimes
-    mapping @6 via Promise
-    mapping @7 via Promised
-    mapping @8 via Sometimes
-    mapping @9 via Wanted
-    mapping @10 via Sometimes
-    mapping @11 via Sometimes;
+    mapping @6 via Sometimes
+    mapping @7 via Promise
+    mapping @8 via Promised
+    mapping @9 via Either
+    mapping @10 via Wanted
+    mapping @11 via Sometimes
+    mapping @12 via Sometimes
+    mapping @13 via Sometimes
+    mapping @14 via Origin
+    mapping @15 via Marked
+    mapping @16 via Reported;
 
   fair process (client \in Clients) == instance Client(
     ref history,
@@ -803,41 +1297,119 @@ ReadFor(machine, index, request) ==
     crashes = Crashes;
     changes = Changes;
     transfers = Transfers;
+    checks = Checks;
+    losses = Losses;
+    origins = [server2 \in Servers |-> 0];
+    marks = [server2 \in Servers |-> NoMark];
+    fates = [server2 \in {} |-> Dismissed];
 
   fair process (server_ \in Servers)
-  variables leader = Nobody; term = 0; vote = Nobody; log = <<>>; snapshot = NoSnapshot; machine = NewMachine;
-            role = Follower; ballot = 0; votes = {}; fresh = <<>>; next = [s \in Servers |-> 1];
-            match = [s \in Servers |-> 0]; first = 0; round = 0; heard = [s \in Servers |-> 0];
-            resent = [s \in Servers |-> 0]; reads = <<>>; handing = FALSE; commit = 0; applied = 0;
+  variables identity = NoIdentity; term = 0; vote = Nobody; log = <<>>; snapshot = NoSnapshot; held = NoneReached;
+            leader = Nobody; configuration = NoConfiguration; settled = NoConfiguration; machine = NewMachine;
+            role = Follower; ballot = 0; votes = NoneReached; fresh = <<>>; next = NoneReached; match = NoneReached;
+            first = 0; round = 0; heard = NoneReached; resent = NoneReached; active = {}; silent = {}; heir = Nobody;
+            handing = FALSE; reads = <<>>; strangers = {}; commit = 0; applied = 0;
   {
     start:
-      role := Follower || leader := Nobody || ballot := 0 || votes := {} || fresh := <<>> || reads := <<>>
-      || handing := FALSE;
-      next := [s \in Servers |-> 1] || match := [s \in Servers |-> 0] || heard := [s \in Servers |-> 0]
-      || resent := [s \in Servers |-> 0];
+      role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
+      fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+      next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
+      if (identity = NoIdentity) {
+        \* Read origin via Origin
+        with (disk = self + NumServers * origins[self];
+              bound = Founded /\ origins[self] = 0;
+              founders = IF self <= Founders THEN 1..Founders ELSE {}) {
+          origins[self] := origins[self] + 1;
+          with (beginning = [identity |-> [server |-> self, disk |-> disk, cluster |-> disk],
+                             configuration |-> [index |-> 0, cluster |-> IF bound THEN 1 ELSE 0, voters |-> founders,
+                                                retired |-> {},
+                                                members |-> [s \in founders |->
+                                                              [NewMember EXCEPT !.disk = IF bound THEN s ELSE 0]]]]) {
+            identity := beginning.identity;
+            if (snapshot.configuration = NoConfiguration) {
+              snapshot.configuration := beginning.configuration;
+            };
+          };
+        };
+      };
       round := 0 || first := 0 || machine := snapshot.machine;
-      commit := snapshot.index || applied := snapshot.index;
+      \* Read mark via Marked
+      with (marked \in {NoMark, marks[self]}) {
+        commit := Learned(snapshot, log, snapshot.index, marked.index, marked.term) || applied := snapshot.index;
+      };
+      configuration := Newest(snapshot.configuration, log);
+      settled := ConfigurationAt(snapshot, log, commit);
+      \* Write mark via Marked
+      marks[self] :=
+        [[index |-> applied, term |-> TermAt(snapshot, log, applied), commit |-> commit] EXCEPT !.commit = 0];
     serve:
-      while (TRUE) {
+      while (role # Halted) {
         either {
-          \* Handle one message from another server. The last branch handles `TimeoutNow`.
+          \* Handle one message from another server.
           \* Read inbox[self] via Inbox
           with (from2 \in {s \in Servers : network[self][s] # <<>>}) {
             \* This step would nest too deeply for pcal.trans, so an expression computes the set of its
             \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
             \* a record to the next one, or to a set of records if it can choose or block.
             with (new \in
-                  LET \* Macro Join: Steps down to follower in a newer term. A deposed leader persists the entries that
+                  LET \* A write of `send` via the mapping macro Post.
+                      \* The sending side of the network. A write maps each recipient to its message. A full link drops
+                      \* the message, and with `Lossy` any link may.
+                      WritePost(state, value) ==
+                        {[state EXCEPT
+                           !.network = [to \in Servers |->
+                                         [from \in Servers |->
+                                           IF /\ to \in DOMAIN value \ lost
+                                              /\ from = value[to].message.from
+                                              /\ Len(state.network[to][from]) < Capacity
+                                           THEN Append(state.network[to][from], value[to])
+                                           ELSE state.network[to][from]]]]
+                         : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send(state, message) ==
+                        LET all == message.from
+                                   :> [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                      \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
                       \* it has already sent.
-                      Join(state, newer) ==
-                        LET state2 == [state EXCEPT
-                                        !.term = newer,
-                                        !.vote = Nobody,
-                                        !.role = Follower,
-                                        !.leader = Nobody,
-                                        !.reads = <<>>]
-                        IN IF state.fresh # <<>> THEN [state2 EXCEPT !.log = state.log \o state.fresh, !.fresh = <<>>]
-                           ELSE state2
+                      StepDown(state) ==
+                        LET state2 == IF state.role = Leader THEN
+                                        [state EXCEPT
+                                          !.log = state.log \o state.fresh,
+                                          !.fresh = <<>>,
+                                          !.handing = FALSE,
+                                          !.heir = Nobody,
+                                          !.active = {},
+                                          !.silent = {},
+                                          !.next = NoneReached,
+                                          !.match = NoneReached,
+                                          !.heard = NoneReached,
+                                          !.resent = NoneReached]
+                                      ELSE state
+                        IN [state2 EXCEPT !.role = Follower, !.leader = Nobody, !.reads = <<>>]
+
+                      \* Macro Halt
+                      Halt(state, reason) ==
+                        LET state2 == StepDown(state)
+                        IN [state2 EXCEPT
+                             !.role = Halted,
+                             \* Write fate via Reported
+                             !.fates = self :> reason @@ state.fates]
+
+                      \* Macro Join: Steps down to follower in a newer term.
+                      Join(state, newer) == StepDown([state EXCEPT !.term = newer, !.vote = Nobody])
 
                       \* A read of `promise` via the mapping macro Promise.
                       \* The follower's side of a read lease. A write promises the given leader not to vote or campaign
@@ -847,19 +1419,22 @@ ReadFor(machine, index, request) ==
                         (IF LeaseReads THEN {[state EXCEPT !.promiseRead = FALSE]} ELSE {})
                         \cup {[state EXCEPT !.promises[self] = {}, !.promiseRead = TRUE]}
 
-                      \* A write of `send` via the mapping macro Post.
-                      \* The sending side of the network. A write maps each recipient to its message. A full link drops
-                      \* the message, and with `Lossy` any link may.
-                      WritePost(state, value) ==
-                        {[state EXCEPT
-                           !.network = [to \in Servers |->
-                                         [from \in Servers |->
-                                           IF /\ to \in DOMAIN value \ lost
-                                              /\ from = value[to].from
-                                              /\ Len(state.network[to][from]) < Capacity
-                                           THEN Append(state.network[to][from], value[to])
-                                           ELSE state.network[to][from]]]]
-                         : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send2(state, m, granted) ==
+                        LET all == m.from
+                                   :> [kind |-> Vote, from |-> self, term |-> state.term, ballot |-> m.ballot,
+                                       granted |-> granted]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
 
                       \* Macro HandleRequestVote: Grants a vote or pre-vote if the candidate's log is up to date and no
                       \* lease promise forbids it. A pre-vote changes no persistent state, and is granted only by a
@@ -871,98 +1446,185 @@ ReadFor(machine, index, request) ==
                                                     \/ /\ m.lastTerm = LastTerm(state.snapshot, state.log)
                                                        /\ m.last >= Last(state.snapshot, state.log)
                                                  /\ m.term = state.term
+                                                 /\ state.configuration.voters # {}
                                                  /\ IF m.ballot > state.term THEN state.leader = Nobody
                                                     ELSE state.vote \in {Nobody, m.from}
                                                  /\ free \/ m.inSpite
-                                      state3 == IF granted /\ m.ballot = state.term THEN [state2 EXCEPT !.vote = m.from]
-                                                ELSE state2
+                                      states == {IF granted /\ m.ballot = state.term THEN
+                                                   [state2 EXCEPT !.vote = m.from]
+                                                 ELSE state2}
                                   IN \* A rejection is sent only to a candidate with a stale term, which learns the
                                      \* current term from it.
-                                     IF granted \/ m.term < state.term THEN
-                                       WritePost(state3,
-                                                 [s \in {m.from} |->
-                                                   [kind |-> Vote, from |-> self, term |-> state.term,
-                                                    ballot |-> m.ballot, granted |-> granted]])
-                                     ELSE {state3}
+                                     UNION {IF granted \/ m.term < state.term THEN Send2(state3, m, granted)
+                                            ELSE {state3}
+                                            : state3 \in states}
                                   : state2 \in afterReadPromise}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send3(state, wanted) ==
+                        LET all == [s \in state.configuration.voters \ {self} |->
+                                     [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
+                                      inSpite |-> wanted, last |-> Last(state.snapshot, state.log),
+                                      lastTerm |-> LastTerm(state.snapshot, state.log)]]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
 
                       \* Macro AskForVotes: Requests votes: a pre-vote if `ballot` is greater than `term`, and a real
                       \* election if they are equal. `wanted`, sent as `inSpite`, marks an election for a leadership
                       \* transfer, which overrides lease promises.
                       AskForVotes(state, wanted) ==
-                        WritePost([state EXCEPT !.votes = {self}],
-                                  [s \in Servers \ {self} |->
-                                    [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
-                                     inSpite |-> wanted, last |-> Last(state.snapshot, state.log),
-                                     lastTerm |-> LastTerm(state.snapshot, state.log)]])
+                        LET states == {[state EXCEPT
+                                         !.votes = [s \in {self} \cap state.configuration.voters |-> identity.disk]]}
+                        IN UNION {Send3(state2, wanted) : state2 \in states}
 
                       \* Macro StartElection
                       StartElection(state, wanted) ==
                         LET state2 == [state EXCEPT !.role = Candidate, !.leader = Nobody, !.term = state.term + 1]
-                            states == {[state2 EXCEPT !.ballot = state2.term, !.vote = self]}
-                        IN UNION {AskForVotes(state3, wanted) : state3 \in states}
+                        IN AskForVotes([state2 EXCEPT !.ballot = state2.term, !.vote = self], wanted)
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send4(state, to2, all, upTo) ==
+                        LET all_1 == [s \in to2 |->
+                                       IF state.next[s] <= state.snapshot.from
+                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                             round |-> state.round,
+                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                             previous |-> state.next[s] - 1,
+                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_2 \in DOMAIN all_1 |->
+                                       [message |-> all_1[s_2], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_2),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_2)),
+                                                          IF all_1[s_2].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_2))]])
 
                       \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
                       \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
                       \* snapshot instead. `next` advances without waiting for a response (pipelining).
                       Replicate(state, to2) ==
                         LET all == state.log \o state.fresh
-                            upTo == [s \in Servers |-> Min(Last(state.snapshot, all), state.match[s] + Window)]
-                            afterWritePost ==
-                              WritePost(state,
-                                        [s \in to2 |->
-                                          IF state.next[s] <= state.snapshot.from
-                                          THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                                round |-> state.round,
-                                                snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                          ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                                previous |-> state.next[s] - 1,
-                                                previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                                entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                                commit |-> state.commit, round |-> state.round]])
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend4 == Send4(state, to2, all, upTo)
                         IN {[state2 EXCEPT
-                              !.next = [s \in Servers |->
+                              !.next = [s \in DOMAIN state.next |->
                                          IF s \notin to2 THEN state.next[s]
                                          ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
                                          ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterWritePost}
+                            : state2 \in afterSend4}
 
-                      \* Macro Lead: Becomes the leader and appends a no-op entry, whose commit also commits the entries
-                      \* of earlier terms.
+                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
+                      \* configuration takes effect at once.
+                      AppendChange(state, founded) ==
+                        LET all == state.log \o state.fresh
+                            index == Last(state.snapshot, all) + 1
+                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                       end |-> EndAt(state.snapshot, all, index - 1),
+                                       change |-> IF (IF founded = state.configuration THEN <<>> ELSE <<founded>>)
+                                                     = <<>>
+                                                  THEN <<>>
+                                                  ELSE <<[(IF founded = state.configuration THEN <<>>
+                                                           ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
+                            states == {[state EXCEPT
+                                         !.fresh = Append(state.fresh, entry2),
+                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
+                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                      states2 == {[state2 EXCEPT
+                                                    !.next = [s \in others |->
+                                                               IF s \in DOMAIN state.next THEN state.next[s]
+                                                               ELSE index],
+                                                    !.match = [s \in others |-> Reached(state.match, s)],
+                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                  IN UNION {Replicate(state3, others) : state3 \in states2}
+                                  : state2 \in states}
+
+                      \* Macro Lead: Becomes the leader and appends an entry, whose commit also commits the entries of
+                      \* earlier terms. The first leader uses this entry to give the cluster its identity, and to bind
+                      \* the members that have elected it.
                       Lead(state) ==
-                        LET state2 == [state EXCEPT
-                                        !.role = Leader,
-                                        !.leader = self,
-                                        !.handing = FALSE,
-                                        !.first = Last(state.snapshot, state.log) + 1,
-                                        !.fresh = <<[term |-> state.term,
-                                                     members |-> Members(state.snapshot, state.log),
-                                                     request |-> NoRequest]>>]
-                            states == {[state2 EXCEPT
-                                         !.next = [s \in Servers |-> state2.first],
-                                         !.match = [s \in Servers |-> 0],
-                                         !.heard = [s \in Servers |-> 0],
-                                         !.resent = [s \in Servers |-> 0]]}
-                        IN UNION {Replicate(state3, Servers \ {self}) : state3 \in states}
+                        LET states == {[state EXCEPT
+                                         !.role = Leader,
+                                         !.leader = self,
+                                         !.first = Last(state.snapshot, state.log) + 1]}
+                        IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
+                                                   !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
+                                  IN AppendChange(state2, founded)
+                                  : state2 \in states}
 
                       \* Macro HandleVote: Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted
                       \* in the previous term, from being counted as a vote.
-                      HandleVote(state, m) ==
-                        IF state.role = Candidate /\ m.granted /\ m.term = state.term /\ m.ballot = state.ballot THEN
-                          LET states == {[state EXCEPT !.votes = state.votes \cup {m.from}]}
-                          IN UNION {IF IsQuorum(state2.votes, Members(state.snapshot, state.log)) THEN
-                                      IF state.ballot > state.term THEN StartElection(state2, FALSE) ELSE Lead(state2)
-                                    ELSE {state2}
-                                    : state2 \in states}
+                      HandleVote(state, m, disk2) ==
+                        IF /\ state.role = Candidate
+                           /\ m.granted
+                           /\ m.term = state.term
+                           /\ m.ballot = state.ballot
+                           /\ Counts(state.configuration, m.from, disk2)
+                        THEN
+                          LET state2 == [state EXCEPT !.votes = m.from :> disk2 @@ state.votes]
+                          IN IF IsQuorum(DOMAIN state2.votes, state.configuration.voters) THEN
+                               IF state.ballot > state.term THEN StartElection(state2, FALSE) ELSE Lead(state2)
+                             ELSE {state2}
                         ELSE {state}
 
                       \* Macro FollowLeader
                       FollowLeader(state, m) ==
-                        LET state2 == [state EXCEPT !.role = Follower, !.leader = m.from]
+                        LET state2 == [state EXCEPT !.role = Follower]
+                            state3 == IF state.leader # m.from THEN [state2 EXCEPT !.leader = m.from] ELSE state2
                         IN IF LeaseReads THEN
                              \* Write promise via Promise
-                             [state2 EXCEPT !.promises = [state.promises EXCEPT ![self] = @ \cup {m.from}]]
-                           ELSE state2
+                             [state3 EXCEPT !.promises = [state.promises EXCEPT ![self] = @ \cup {m.from}]]
+                           ELSE state3
+
+                      \* Macro Witness: Records the committed index that each member's disk is known to have held, so
+                      \* that an old copy can be recognized.
+                      Witness(state, indices) ==
+                        LET known == indices
+                        IN IF known # state.held /\ (\E disk \in DOMAIN known : known[disk] > Reached(state.held, disk))
+                           THEN
+                             [state EXCEPT
+                               !.held = [disk \in DOMAIN known |-> Max(known[disk], Reached(state.held, disk))]]
+                           ELSE state
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send5(state, m, fits, until) ==
+                        LET all == m.from
+                                   :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
+                                       round |-> m.round,
+                                       index |-> IF fits THEN until
+                                                 ELSE IF m.previous > Last(state.snapshot, state.log)
+                                                 THEN Last(state.snapshot, state.log)
+                                                 ELSE state.commit]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
 
                       \* Macro HandleAppendEntries: `fits` is the consistency check on prevLogIndex (`previous`) and
                       \* prevLogTerm. If it fails, the response's `index` is a hint: the leader should resume after that
@@ -973,25 +1635,95 @@ ReadFor(machine, index, request) ==
                                     /\ m.previous <= Last(state.snapshot, state.log)
                                     /\ TermAt(state.snapshot, state.log, m.previous) = m.previousTerm
                             until == m.previous + Len(m.entries)
-                            state2 == IF m.term = state.term THEN FollowLeader(state, m) ELSE state
+                            state2 == IF m.term = state.term THEN
+                                        LET state3 == FollowLeader(state, m) IN Witness(state3, m.held)
+                                      ELSE state
                             states == {IF fits THEN
                                          LET state3 == IF ~Holds(state.snapshot, state.log, m.previous, m.entries) THEN
-                                                         [state2 EXCEPT
-                                                           !.log = Entries(state.snapshot, state.log,
-                                                                           state.snapshot.from + 1, m.previous)
-                                                                   \o m.entries]
+                                                         LET state4 == [state2 EXCEPT
+                                                                         !.log = Entries(state.snapshot, state.log,
+                                                                                         state.snapshot.from + 1,
+                                                                                         m.previous)
+                                                                                 \o m.entries]
+                                                         IN IF state.configuration.index > m.previous THEN
+                                                              [state4 EXCEPT
+                                                                !.configuration =
+                                                                  Newest(state.snapshot.configuration, state4.log)]
+                                                            ELSE IF \E i \in 1..Len(m.entries) : IsChange(m.entries[i])
+                                                            THEN
+                                                              [state4 EXCEPT
+                                                                !.configuration =
+                                                                  Newest(state.configuration, m.entries)]
+                                                            ELSE state4
                                                        ELSE state2
                                          IN [state3 EXCEPT !.commit = Max(state.commit, Min(m.commit, until))]
                                        ELSE state2}
-                        IN UNION {WritePost(state3,
-                                            [s \in {m.from} |->
-                                              [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
-                                               round |-> m.round,
-                                               index |-> IF fits THEN until
-                                                         ELSE IF m.previous > Last(state.snapshot, state3.log)
-                                                         THEN Last(state.snapshot, state3.log)
-                                                         ELSE state3.commit]])
-                                  : state3 \in states}
+                        IN UNION {Send5(state3, m, fits, until) : state3 \in states}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send6(state, to2, all, upTo) ==
+                        LET all_3 == [s \in to2 |->
+                                       IF state.next[s] <= state.snapshot.from
+                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                             round |-> state.round,
+                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                             previous |-> state.next[s] - 1,
+                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_4 \in DOMAIN all_3 |->
+                                       [message |-> all_3[s_4], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_4),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_4)),
+                                                          IF all_3[s_4].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_4))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate2(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend6 == Send6(state, to2, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend6}
+
+                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
+                      \* configuration takes effect at once.
+                      AppendChange2(state, m, disk2) ==
+                        LET all == state.log \o state.fresh
+                            index == Last(state.snapshot, all) + 1
+                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                       end |-> EndAt(state.snapshot, all, index - 1),
+                                       change |-> IF <<Bound(state.configuration, m.from :> disk2)>> = <<>> THEN <<>>
+                                                  ELSE <<[<<Bound(state.configuration, m.from :> disk2)>>[1] EXCEPT
+                                                           !.index = index]>>]
+                            states == {[state EXCEPT
+                                         !.fresh = Append(state.fresh, entry2),
+                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
+                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                      states2 == {[state2 EXCEPT
+                                                    !.next = [s \in others |->
+                                                               IF s \in DOMAIN state.next THEN state.next[s]
+                                                               ELSE index],
+                                                    !.match = [s \in others |-> Reached(state.match, s)],
+                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                  IN UNION {Replicate2(state3, others) : state3 \in states2}
+                                  : state2 \in states}
 
                       \* Macro Commit: Advances the commit index to the greatest index that a quorum has on disk. The
                       \* leader counts only its own persisted entries. Only an entry of the current term is committed by
@@ -999,8 +1731,8 @@ ReadFor(machine, index, request) ==
                       \* (figure 8 of the paper).
                       Commit(state) ==
                         LET all == state.log \o state.fresh
-                            index == ByQuorum([state.match EXCEPT ![self] = Last(state.snapshot, state.log)],
-                                              Members(state.snapshot, all))
+                            index == ByQuorum(self :> Last(state.snapshot, state.log) @@ state.match,
+                                              state.configuration.voters)
                         IN IF index > state.commit /\ TermAt(state.snapshot, all, index) = state.term THEN
                              [state EXCEPT !.commit = index]
                            ELSE state
@@ -1009,218 +1741,1149 @@ ReadFor(machine, index, request) ==
                       \* echo it, so the leader can tell that a response is to a message sent after this point.
                       BeginRound(state) == [state EXCEPT !.round = state.round + 1]
 
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send7(state, to2, all, upTo) ==
+                        LET all_5 == [s \in to2 |->
+                                       IF state.next[s] <= state.snapshot.from
+                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                             round |-> state.round,
+                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                             previous |-> state.next[s] - 1,
+                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_6 \in DOMAIN all_5 |->
+                                       [message |-> all_5[s_6], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_6),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_6)),
+                                                          IF all_5[s_6].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_6))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate3(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend7 == Send7(state, to2, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend7}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send8(state) ==
+                        LET all == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> state.term]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                      \* Macro OfferLeadership: Tells the target of a leadership transfer to start an election, once its
+                      \* log is complete.
+                      OfferLeadership(state) ==
+                        IF state.match[state.heir] = Last(state.snapshot, state.log \o state.fresh) THEN
+                          UNION {Send8(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
+                        ELSE {state}
+
+                      \* Macro HandOver: Begins a leadership transfer. The leader takes no requests until its next
+                      \* quorum check, so that `to` catches up.
+                      HandOver(state, to2) == OfferLeadership([state EXCEPT !.heir = to2])
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send9(state, to2, all, upTo) ==
+                        LET all_7 == [s \in to2 |->
+                                       IF state.next[s] <= state.snapshot.from
+                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                             round |-> state.round,
+                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                             previous |-> state.next[s] - 1,
+                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_8 \in DOMAIN all_7 |->
+                                       [message |-> all_7[s_8], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_8),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_8)),
+                                                          IF all_7[s_8].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_8))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate4(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend9 == Send9(state, to2, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend9}
+
+                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
+                      \* configuration takes effect at once.
+                      AppendChange3(state, order) ==
+                        LET all == state.log \o state.fresh
+                            index == Last(state.snapshot, all) + 1
+                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                       end |-> EndAt(state.snapshot, all, index - 1),
+                                       change |-> IF <<Reconfigured(state.configuration, order)>> = <<>> THEN <<>>
+                                                  ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
+                                                           !.index = index]>>]
+                            states == {[state EXCEPT
+                                         !.fresh = Append(state.fresh, entry2),
+                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
+                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                      states2 == {[state2 EXCEPT
+                                                    !.next = [s \in others |->
+                                                               IF s \in DOMAIN state.next THEN state.next[s]
+                                                               ELSE index],
+                                                    !.match = [s \in others |-> Reached(state.match, s)],
+                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                  IN UNION {Replicate4(state3, others) : state3 \in states2}
+                                  : state2 \in states}
+
+                      \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
+                      \* previous change and an entry of the current term are committed, so that the voters of any two
+                      \* leaders differ by at most one server. A learner becomes a voter only when it has caught up, and
+                      \* a voter is removed only if a quorum of the others responds.
+                      HandleOrder(state, order) ==
+                        LET s2 == order.server
+                            rest == state.configuration.voters \ {order.server}
+                        IN IF /\ state.role = Leader
+                              /\ state.heir = Nobody
+                              /\ order.base \in {0, state.configuration.index}
+                           THEN
+                             IF order.operation = MoveLeader THEN
+                               IF s2 \in state.configuration.voters \ {self} THEN HandOver(state, s2) ELSE {state}
+                             ELSE IF /\ state.commit >= Max(state.first, state.configuration.index)
+                                     /\ (s2 \in DOMAIN state.configuration.members)
+                                        = (order.operation \notin {AddVoter, AddLearner})
+                                     /\ order.operation = Promote
+                                        => /\ s2 \notin state.configuration.voters \cup state.silent
+                                           /\ state.match[s2] >= Max(state.first, state.commit - Window)
+                                     /\ order.operation = Remove
+                                        => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
+                                                    rest)
+                             THEN
+                               AppendChange3(state, order)
+                             ELSE {state}
+                           ELSE {state}
+
                       \* Macro HandleAppended: Handles the response to `AppendEntries` or `InstallSnapshot`. A follower
                       \* that rejects one message also rejects all messages pipelined behind it. To retransmit only
                       \* once, the leader starts a new round and ignores rejections from earlier rounds. Links are FIFO,
                       \* so only a rejection from that round or a later one means that the retransmission failed.
                       HandleAppended(state, m) ==
-                        IF state.role = Leader /\ m.term = state.term THEN
-                          LET state2 == [state EXCEPT !.heard[m.from] = Max(state.heard[m.from], m.round)]
-                              states == {IF m.fits THEN
-                                           Commit([state2 EXCEPT !.match[m.from] = Max(state.match[m.from], m.index)])
-                                         ELSE IF m.round >= state.resent[m.from] THEN
-                                           LET state3 == BeginRound(state2)
-                                           IN [state3 EXCEPT
-                                                !.next[m.from] = m.index + 1,
-                                                !.resent[m.from] = state3.round]
-                                         ELSE state2}
-                          IN UNION {IF \/ state3.next[m.from] <= state.snapshot.from
-                                       \/ m.fits /\ state3.match[m.from] < state.snapshot.from
-                                       \/ state3.next[m.from]
-                                          <= Min(Last(state.snapshot, state.log \o state.fresh),
-                                                 state3.match[m.from] + Window)
-                                    THEN
-                                      Replicate(state3, {m.from})
-                                    ELSE {state3}
-                                    : state3 \in states}
+                        LET state2 == [state EXCEPT
+                                        !.heard[m.from] = Max(state.heard[m.from], m.round),
+                                        !.active = state.active \cup {m.from},
+                                        !.silent = state.silent \ {m.from}]
+                            states == {IF m.fits THEN
+                                         Commit([state2 EXCEPT !.match[m.from] = Max(state.match[m.from], m.index)])
+                                       ELSE IF m.round >= state.resent[m.from] THEN
+                                         LET state3 == BeginRound(state2)
+                                         IN [state3 EXCEPT
+                                              !.next[m.from] = m.index + 1,
+                                              !.resent[m.from] = state3.round]
+                                       ELSE state2}
+                            afterReplicate3 ==
+                              UNION {LET all == state.log \o state.fresh
+                                     IN IF \/ state3.next[m.from] <= state.snapshot.from
+                                           \/ m.fits /\ state3.match[m.from] < state.snapshot.from
+                                           \/ state3.next[m.from]
+                                              <= BatchEnd(state.snapshot, all, state3.match[m.from],
+                                                          Last(state.snapshot, all), Window, WindowBytes)
+                                        THEN
+                                          Replicate3(state3, {m.from})
+                                        ELSE {state3}
+                                     : state3 \in states}
+                        IN UNION {IF state.heir = m.from THEN OfferLeadership(state3)
+                                  ELSE IF state.configuration.members[m.from].promotes THEN
+                                    HandleOrder(state3, NewOrder(Promote, m.from))
+                                  ELSE {state3}
+                                  : state3 \in afterReplicate3}
+
+                      \* Macro HandleResponse: Binds a member to the first disk that responds, which leaves the voters
+                      \* as they are, and ignores any other disk.
+                      HandleResponse(state, m, disk2) ==
+                        IF m.term = state.term /\ m.from \in DOMAIN state.next THEN
+                          LET afterAppendChange2 ==
+                                IF DiskOf(state.configuration, m.from) = 0 THEN AppendChange2(state, m, disk2)
+                                ELSE {state}
+                          IN UNION {IF DiskOf(state2.configuration, m.from) = disk2 THEN HandleAppended(state2, m)
+                                    ELSE {state2}
+                                    : state2 \in afterAppendChange2}
                         ELSE {state}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send10(state, m) ==
+                        LET all == m.from
+                                   :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> TRUE,
+                                       round |-> m.round, index |-> m.snapshot.index]
+                        IN WritePost(state,
+                                     [s \in DOMAIN all |->
+                                       [message |-> all[s], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
+                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
 
                       \* Macro HandleInstallSnapshot
                       HandleInstallSnapshot(state, m) ==
                         IF m.term = state.term THEN
                           LET state2 == FollowLeader(state, m)
-                              state3 == IF m.snapshot.index > state.commit THEN
-                                          [state2 EXCEPT
-                                            !.log = IF /\ m.snapshot.index < Last(state.snapshot, state.log)
-                                                       /\ TermAt(state.snapshot, state.log, m.snapshot.index)
-                                                          = m.snapshot.term
-                                                    THEN Entries(state.snapshot, state.log, m.snapshot.index + 1,
-                                                                 Last(state.snapshot, state.log))
-                                                    ELSE <<>>,
-                                            !.snapshot = m.snapshot,
-                                            !.commit = m.snapshot.index,
-                                            !.applied = m.snapshot.index,
-                                            !.machine = m.snapshot.machine]
-                                        ELSE state2
-                          IN WritePost(state3,
-                                       [s \in {m.from} |->
-                                         [kind |-> Appended, from |-> self, term |-> state.term, fits |-> TRUE,
-                                          round |-> m.round, index |-> m.snapshot.index]])
+                              states == {IF m.snapshot.index > state.commit THEN
+                                           LET state3 == [state2 EXCEPT
+                                                           !.log = IF /\ m.snapshot.index
+                                                                         < Last(state.snapshot, state.log)
+                                                                      /\ TermAt(state.snapshot, state.log,
+                                                                                m.snapshot.index)
+                                                                         = m.snapshot.term
+                                                                   THEN Entries(state.snapshot, state.log,
+                                                                                m.snapshot.index + 1,
+                                                                                Last(state.snapshot, state.log))
+                                                                   ELSE <<>>,
+                                                           !.snapshot = m.snapshot,
+                                                           !.commit = m.snapshot.index,
+                                                           !.applied = m.snapshot.index,
+                                                           !.machine = m.snapshot.machine,
+                                                           !.settled = m.snapshot.configuration]
+                                           IN [state3 EXCEPT
+                                                !.configuration = Newest(state3.settled, state3.log),
+                                                \* Write mark via Marked
+                                                !.marks = [state.marks EXCEPT
+                                                            ![self] = [[index |-> state3.applied,
+                                                                        term |-> m.snapshot.term,
+                                                                        commit |-> state3.commit] EXCEPT !.commit = 0]]]
+                                         ELSE state2}
+                          IN UNION {Send10(state3, m) : state3 \in states}
                         ELSE {state}
 
-                  IN LET old == [network |-> network, term |-> term, vote |-> vote, role |-> role, leader |-> leader,
-                                 reads |-> reads, log |-> log, fresh |-> fresh, promiseRead |-> FALSE,
-                                 promises |-> promises, votes |-> votes, ballot |-> ballot, handing |-> handing,
-                                 first |-> first, next |-> next, match |-> match, heard |-> heard, resent |-> resent,
-                                 commit |-> commit, round |-> round, snapshot |-> snapshot, applied |-> applied,
-                                 machine |-> machine]
-                         m == Head(network[self][from2])
-                         state == [old EXCEPT !.network[self][from2] = Tail(network[self][from2])]
-                         afterJoin == {IF m.term > term THEN Join(state, m.term) ELSE state}
-                     IN UNION {IF m.kind = RequestVote THEN HandleRequestVote(state2, m)
-                               ELSE IF m.kind = Vote THEN HandleVote(state2, m)
-                               ELSE IF m.kind = AppendEntries THEN HandleAppendEntries(state2, m)
-                               ELSE IF m.kind = Appended THEN HandleAppended(state2, m)
-                               ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
-                               ELSE IF state2.role = Follower /\ m.term = state2.term THEN StartElection(state2, TRUE)
-                               ELSE {state2}
-                               : state2 \in afterJoin}) {
-              network := new.network || promises := new.promises || leader := new.leader || term := new.term
-              || vote := new.vote || log := new.log || snapshot := new.snapshot || machine := new.machine
-              || role := new.role || ballot := new.ballot || votes := new.votes || fresh := new.fresh
-              || next := new.next || match := new.match || first := new.first || round := new.round
-              || heard := new.heard || resent := new.resent || reads := new.reads || handing := new.handing
-              || commit := new.commit || applied := new.applied;
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send11(state, all, upTo) ==
+                        LET all_9 == [s \in DOMAIN state.next |->
+                                       IF state.next[s] <= state.snapshot.from
+                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                             round |-> state.round,
+                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                             previous |-> state.next[s] - 1,
+                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_10 \in DOMAIN all_9 |->
+                                       [message |-> all_9[s_10], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_10),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_10)),
+                                                          IF all_9[s_10].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_10))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate5(state) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in DOMAIN state.next |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend11 == Send11(state, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin DOMAIN state.next THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend11}
+
+                      \* Macro HandleRequests: Handles a batch of client requests that the server `origin` will answer.
+                      \* Writes become log entries. Reads use the ReadIndex protocol: they wait until a quorum confirms
+                      \* a new heartbeat round. `leads` means that the leader holds a lease, so no other leader can have
+                      \* committed anything and no round is needed.
+                      HandleRequests(state, batch, origin) ==
+                        LET writes == SelectSeq(batch, IsWrite)
+                            gets == SelectSeq(batch, IsRead)
+                            end2 == IF state.fresh = <<>>
+                                    THEN EndAt(state.snapshot, state.log, Last(state.snapshot, state.log))
+                                    ELSE state.fresh[Len(state.fresh)].end
+                        IN \* Read promised via Promised
+                           UNION {LET leads == /\ ~state.handing
+                                               /\ IsQuorum({self} \cup servers, state.configuration.voters)
+                                      state2 == [state EXCEPT
+                                                  !.fresh = state.fresh
+                                                            \o [i \in 1..Len(writes) |->
+                                                                 [term |-> state.term, request |-> writes[i].request,
+                                                                  origin |-> origin, end |-> end2 + writes[i].end,
+                                                                  change |-> <<>>]]]
+                                      states == {IF gets # <<>> THEN
+                                                   LET state3 == IF ~leads THEN BeginRound(state2) ELSE state2
+                                                   IN [state3 EXCEPT
+                                                        !.reads = Append(state.reads,
+                                                                         [round |-> IF leads THEN 0 ELSE state3.round,
+                                                                          from |-> Max(state.commit, state.first),
+                                                                          origin |-> origin,
+                                                                          requests |-> [i \in 1..Len(gets) |->
+                                                                                         gets[i].request]])]
+                                                 ELSE state2}
+                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate5(state3) ELSE {state3}
+                                            : state3 \in states}
+                                  : servers \in SUBSET {s \in Servers : self \in state.promises[s]}}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send12(state, to2, all, upTo) ==
+                        LET all_11 == [s \in to2 |->
+                                        IF state.next[s] <= state.snapshot.from
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                              round |-> state.round,
+                                              snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                              previous |-> state.next[s] - 1,
+                                              previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                              entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                              commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_12 \in DOMAIN all_11 |->
+                                       [message |-> all_11[s_12], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_12),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_12)),
+                                                          IF all_11[s_12].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_12))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate6(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend12 == Send12(state, to2, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend12}
+
+                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
+                      \* configuration takes effect at once.
+                      AppendChange4(state, order) ==
+                        LET all == state.log \o state.fresh
+                            index == Last(state.snapshot, all) + 1
+                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                       end |-> EndAt(state.snapshot, all, index - 1),
+                                       change |-> IF <<Reconfigured(state.configuration, order)>> = <<>> THEN <<>>
+                                                  ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
+                                                           !.index = index]>>]
+                            states == {[state EXCEPT
+                                         !.fresh = Append(state.fresh, entry2),
+                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
+                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                      states2 == {[state2 EXCEPT
+                                                    !.next = [s \in others |->
+                                                               IF s \in DOMAIN state.next THEN state.next[s]
+                                                               ELSE index],
+                                                    !.match = [s \in others |-> Reached(state.match, s)],
+                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                  IN UNION {Replicate6(state3, others) : state3 \in states2}
+                                  : state2 \in states}
+
+                      \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
+                      \* previous change and an entry of the current term are committed, so that the voters of any two
+                      \* leaders differ by at most one server. A learner becomes a voter only when it has caught up, and
+                      \* a voter is removed only if a quorum of the others responds.
+                      HandleOrder2(state, order) ==
+                        LET s2 == order.server
+                            rest == state.configuration.voters \ {order.server}
+                        IN IF /\ state.role = Leader
+                              /\ state.heir = Nobody
+                              /\ order.base \in {0, state.configuration.index}
+                           THEN
+                             IF order.operation = MoveLeader THEN
+                               IF s2 \in state.configuration.voters \ {self} THEN HandOver(state, s2) ELSE {state}
+                             ELSE IF /\ state.commit >= Max(state.first, state.configuration.index)
+                                     /\ (s2 \in DOMAIN state.configuration.members)
+                                        = (order.operation \notin {AddVoter, AddLearner})
+                                     /\ order.operation = Promote
+                                        => /\ s2 \notin state.configuration.voters \cup state.silent
+                                           /\ state.match[s2] >= Max(state.first, state.commit - Window)
+                                     /\ order.operation = Remove
+                                        => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
+                                                    rest)
+                             THEN
+                               AppendChange4(state, order)
+                             ELSE {state}
+                           ELSE {state}
+
+                      \* Macro HandleCommitted: Handles the leader's commit index, which is also the read index of the
+                      \* forwarded reads that come with it. The reads make the round trip so that a restarted follower
+                      \* cannot take the index for that of later reads.
+                      HandleCommitted(state, m) ==
+                        IF state.role = Follower /\ m.term = state.term THEN
+                          LET state2 == [state EXCEPT
+                                          !.commit = Learned(state.snapshot, state.log, state.commit, m.index,
+                                                             state.term)]
+                          IN IF m.requests # <<>> THEN
+                               [state2 EXCEPT
+                                 !.reads = Append(state.reads,
+                                                  [round |-> 0, from |-> m.index, origin |-> self,
+                                                   requests |-> m.requests])]
+                             ELSE state2
+                        ELSE state
+
+                      \* Macro HandleStanding: Halts if a peer has applied this server's removal. A server does not halt
+                      \* when it applies its own removal, because a later entry may add it again.
+                      HandleStanding(state, theirs) ==
+                        IF /\ identity.disk \in theirs.retired
+                           /\ self \notin DOMAIN theirs.members
+                           /\ theirs.index >= state.configuration.index
+                        THEN
+                          Halt(state, Dismissed)
+                        ELSE state
+
+                      \* Macro HandleMessage: Handles a message from a server of this cluster, whose disk is `disk`.
+                      HandleMessage(state, m, disk2) ==
+                        LET afterJoin == {IF m.term > state.term THEN Join(state, m.term) ELSE state}
+                        IN UNION {IF m.kind = RequestVote THEN HandleRequestVote(state2, m)
+                                  ELSE IF m.kind = Vote THEN HandleVote(state2, m, disk2)
+                                  ELSE IF m.kind = AppendEntries THEN HandleAppendEntries(state2, m)
+                                  ELSE IF m.kind = Appended THEN HandleResponse(state2, m, disk2)
+                                  ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
+                                  ELSE IF m.kind = TimeoutNow THEN
+                                    IF state2.role = Follower /\ m.term = state2.term THEN StartElection(state2, TRUE)
+                                    ELSE {state2}
+                                  ELSE IF m.kind = Forward THEN
+                                    IF m.from \in DOMAIN state2.next /\ state2.heir = Nobody THEN
+                                      HandleRequests(state2, m.batch, m.from)
+                                    ELSE {state2}
+                                  ELSE IF m.kind = Propose THEN HandleOrder2(state2, m.order)
+                                  ELSE
+                                    {IF m.kind = Committed THEN HandleCommitted(state2, m)
+                                     ELSE IF m.kind = Standing THEN HandleStanding(state2, m.configuration)
+                                     ELSE state2}
+                                  : state2 \in afterJoin}
+
+                      \* Macro Receive: Compares an envelope with this server's own state, and handles its message only
+                      \* if they agree. A peer may not have learned that this member was added again with a new disk, so
+                      \* a server that a leader has accepted ignores the peer's opinion of its disk.
+                      Receive(state, envelope) ==
+                        LET message == envelope.message
+                            afterSend == IF message.kind = Hello THEN Send(state, message) ELSE {state}
+                        IN UNION {IF /\ envelope.cluster # state.settled.cluster
+                                     /\ envelope.cluster # 0
+                                     /\ state.settled.cluster # 0
+                                  THEN
+                                    LET state3 == [state2 EXCEPT !.strangers = state.strangers \cup {message.from}]
+                                    IN {IF IsQuorum(state3.strangers, state.configuration.voters) THEN
+                                          Halt(state3, OtherCluster)
+                                        ELSE state3}
+                                  ELSE IF /\ envelope.yourDisk # identity.disk
+                                          /\ envelope.yourDisk # 0
+                                          /\ state.leader = Nobody
+                                          /\ \/ state.settled.cluster = 0
+                                             \/ DiskOf(state.configuration, self) # identity.disk
+                                  THEN
+                                    {Halt(state2, OtherDisk)}
+                                  ELSE IF /\ envelope.yourDisk = identity.disk
+                                          /\ envelope.yourIndex > Last(state.snapshot, state.log)
+                                          /\ message.term = 0 \/ message.term >= state.term
+                                  THEN
+                                    {Halt(state2, OldCopy)}
+                                  ELSE
+                                    LET state3 == IF message.from \in state.strangers THEN
+                                                    [state2 EXCEPT !.strangers = state.strangers \ {message.from}]
+                                                  ELSE state2
+                                    IN HandleMessage(state3, message, envelope.disk)
+                                  : state2 \in afterSend}
+
+                  IN LET states == {[network |-> network, strangers |-> strangers, log |-> log, fresh |-> fresh,
+                                     handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
+                                     next |-> next, match |-> match, heard |-> heard, resent |-> resent, role |-> role,
+                                     leader |-> leader, reads |-> reads, fates |-> fates, term |-> term, vote |-> vote,
+                                     promiseRead |-> FALSE, promises |-> promises, votes |-> votes, ballot |-> ballot,
+                                     first |-> first, configuration |-> configuration, held |-> held, commit |-> commit,
+                                     round |-> round, snapshot |-> snapshot, applied |-> applied, machine |-> machine,
+                                     settled |-> settled, marks |-> marks]}
+                     IN UNION {LET link == network[self][from2]
+                               IN UNION {LET states2 == {[old EXCEPT
+                                                           !.network[self][from2] =
+                                                             SubSeq(link, 1, i2 - 1)
+                                                             \o SubSeq(link, i2 + 1, Len(link))]}
+                                         IN UNION {LET envelope == link[i2] IN Receive(state, envelope)
+                                                   : state \in states2}
+                                         : i2 \in {i \in 1..Len(link) :
+                                                    \A j \in 1..i - 1 : link[j].message.kind = InstallSnapshot}}
+                               : old \in states}) {
+              network := new.network || promises := new.promises || marks := new.marks || fates := new.fates
+              || term := new.term || vote := new.vote || log := new.log || snapshot := new.snapshot || held := new.held
+              || leader := new.leader || configuration := new.configuration || settled := new.settled
+              || machine := new.machine || role := new.role || ballot := new.ballot || votes := new.votes
+              || fresh := new.fresh || next := new.next || match := new.match || first := new.first
+              || round := new.round || heard := new.heard || resent := new.resent || active := new.active
+              || silent := new.silent || heir := new.heir || handing := new.handing || reads := new.reads
+              || strangers := new.strangers || commit := new.commit || applied := new.applied;
             };
           };
         } or {
-          \* Election timeout: start a pre-vote or an election, once any lease promise has expired.
+          \* Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or
+          \* an election. So does a voter whose removal is not yet committed, because no other log may be good enough.
           await role # Leader;
-          await self \in Members(snapshot, log);
           \* Read election via Sometimes
           await timeouts > 0;
-          timeouts := timeouts - 1;
-          \* Read promise via Promise
-          promises[self] := {};
-          if (PreVote) {
-            role := Candidate;
-            leader := Nobody;
-            ballot := term + 1;
-            \* Macro AskForVotes(FALSE)
-            votes := {self};
-            \* Write send via Post
-            with (value = [s \in Servers \ {self} |->
-                            [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> FALSE,
-                             last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]];
-                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-              network := [to \in Servers |->
-                           [from \in Servers |->
-                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
-                             THEN Append(network[to][from], value[to])
-                             ELSE network[to][from]]];
-            };
-          } else {
-            \* Macro StartElection(FALSE)
-            role := Candidate;
-            leader := Nobody;
-            term := term + 1;
-            ballot := term;
-            vote := self;
-            \* Macro AskForVotes(FALSE)
-            votes := {self};
-            \* Write send via Post
-            with (value = [s \in Servers \ {self} |->
-                            [kind |-> RequestVote, from |-> self, term |-> term, ballot |-> ballot, inSpite |-> FALSE,
-                             last |-> Last(snapshot, log), lastTerm |-> LastTerm(snapshot, log)]];
-                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-              network := [to \in Servers |->
-                           [from \in Servers |->
-                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
-                             THEN Append(network[to][from], value[to])
-                             ELSE network[to][from]]];
-            };
+          \* This step would nest too deeply for pcal.trans, so an expression computes the set of its
+          \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
+          \* a record to the next one, or to a set of records if it can choose or block.
+          with (new \in
+                LET \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
+                    \* it has already sent.
+                    StepDown(state) ==
+                      LET state2 == IF state.role = Leader THEN
+                                      [state EXCEPT
+                                        !.log = state.log \o state.fresh,
+                                        !.fresh = <<>>,
+                                        !.handing = FALSE,
+                                        !.heir = Nobody,
+                                        !.active = {},
+                                        !.silent = {},
+                                        !.next = NoneReached,
+                                        !.match = NoneReached,
+                                        !.heard = NoneReached,
+                                        !.resent = NoneReached]
+                                    ELSE state
+                      IN [state2 EXCEPT !.role = Follower, !.leader = Nobody, !.reads = <<>>]
+
+                    \* A write of `send` via the mapping macro Post.
+                    \* The sending side of the network. A write maps each recipient to its message. A full link drops
+                    \* the message, and with `Lossy` any link may.
+                    WritePost(state, value) ==
+                      {[state EXCEPT
+                         !.network = [to \in Servers |->
+                                       [from \in Servers |->
+                                         IF /\ to \in DOMAIN value \ lost
+                                            /\ from = value[to].message.from
+                                            /\ Len(state.network[to][from]) < Capacity
+                                         THEN Append(state.network[to][from], value[to])
+                                         ELSE state.network[to][from]]]]
+                       : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send(state, wanted) ==
+                      LET all == [s \in state.configuration.voters \ {self} |->
+                                   [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
+                                    inSpite |-> wanted, last |-> Last(snapshot, state.log),
+                                    lastTerm |-> LastTerm(snapshot, state.log)]]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                  ELSE settled.cluster,
+                                      yourDisk |-> DiskOf(state.configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                    \* Macro AskForVotes: Requests votes: a pre-vote if `ballot` is greater than `term`, and a real
+                    \* election if they are equal. `wanted`, sent as `inSpite`, marks an election for a leadership
+                    \* transfer, which overrides lease promises.
+                    AskForVotes(state, wanted) ==
+                      LET states == {[state EXCEPT
+                                       !.votes = [s \in {self} \cap state.configuration.voters |-> identity.disk]]}
+                      IN UNION {Send(state2, wanted) : state2 \in states}
+
+                    \* Macro StartElection
+                    StartElection(state, wanted) ==
+                      LET state2 == [state EXCEPT !.role = Candidate, !.leader = Nobody, !.term = state.term + 1]
+                      IN AskForVotes([state2 EXCEPT !.ballot = state2.term, !.vote = self], wanted)
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send2(state, to2, all, upTo) ==
+                      LET all_13 == [s \in to2 |->
+                                      IF state.next[s] <= snapshot.from
+                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                            round |-> round, snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                            previous |-> state.next[s] - 1,
+                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                            commit |-> commit, round |-> round, held |-> held]]
+                      IN WritePost(state,
+                                   [s_14 \in DOMAIN all_13 |->
+                                     [message |-> all_13[s_14], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                  ELSE settled.cluster,
+                                      yourDisk |-> DiskOf(state.configuration, s_14),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_14)),
+                                                        IF all_13[s_14].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_14))]])
+
+                    \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
+                    \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
+                    \* instead. `next` advances without waiting for a response (pipelining).
+                    Replicate(state, to2) ==
+                      LET all == state.log \o state.fresh
+                          upTo == [s \in to2 |->
+                                    BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
+                          afterSend2 == Send2(state, to2, all, upTo)
+                      IN {[state2 EXCEPT
+                            !.next = [s \in DOMAIN state.next |->
+                                       IF s \notin to2 THEN state.next[s]
+                                       ELSE IF state.next[s] <= snapshot.from THEN snapshot.index + 1
+                                       ELSE Max(state.next[s], upTo[s] + 1)]]
+                          : state2 \in afterSend2}
+
+                    \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new configuration
+                    \* takes effect at once.
+                    AppendChange(state, founded) ==
+                      LET all == state.log \o state.fresh
+                          index == Last(snapshot, all) + 1
+                          entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                     end |-> EndAt(snapshot, all, index - 1),
+                                     change |-> IF (IF founded = state.configuration THEN <<>> ELSE <<founded>>) = <<>>
+                                                THEN <<>>
+                                                ELSE <<[(IF founded = state.configuration THEN <<>>
+                                                         ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
+                          states == {[state EXCEPT
+                                       !.fresh = Append(state.fresh, entry2),
+                                       !.configuration = Newest(state.configuration, <<entry2>>)]}
+                      IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                    states2 == {[state2 EXCEPT
+                                                  !.next = [s \in others |->
+                                                             IF s \in DOMAIN state.next THEN state.next[s] ELSE index],
+                                                  !.match = [s \in others |-> Reached(state.match, s)],
+                                                  !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                  !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                IN UNION {Replicate(state3, others) : state3 \in states2}
+                                : state2 \in states}
+
+                    \* Macro Lead: Becomes the leader and appends an entry, whose commit also commits the entries of
+                    \* earlier terms. The first leader uses this entry to give the cluster its identity, and to bind the
+                    \* members that have elected it.
+                    Lead(state) ==
+                      LET states == {[state EXCEPT
+                                       !.role = Leader,
+                                       !.leader = self,
+                                       !.first = Last(snapshot, state.log) + 1]}
+                      IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
+                                                 !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
+                                IN AppendChange(state2, founded)
+                                : state2 \in states}
+
+                IN LET old == [timeouts |-> timeouts, promises |-> promises, log |-> log, fresh |-> fresh,
+                               handing |-> handing, heir |-> heir, active |-> active, silent |-> silent, next |-> next,
+                               match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
+                               reads |-> reads, term |-> term, ballot |-> ballot, vote |-> vote, votes |-> votes,
+                               network |-> network, first |-> first, configuration |-> configuration]
+                       states == {[old EXCEPT
+                                    !.timeouts = timeouts - 1,
+                                    \* Read promise via Promise
+                                    !.promises[self] = {}]}
+                   IN UNION {LET state2 == StepDown(state)
+                             IN IF \/ Counts(configuration, self, identity.disk)
+                                   \/ Counts(settled, self, identity.disk) /\ self \notin DOMAIN configuration.members
+                                THEN
+                                  IF configuration.voters = {self} THEN
+                                    UNION {Lead(state3) : state3 \in StartElection(state2, FALSE)}
+                                  ELSE IF PreVote THEN
+                                    AskForVotes([state2 EXCEPT !.role = Candidate, !.ballot = term + 1], FALSE)
+                                  ELSE StartElection(state2, FALSE)
+                                ELSE {state2}
+                             : state \in states}) {
+            network := new.network || timeouts := new.timeouts || promises := new.promises || term := new.term
+            || vote := new.vote || log := new.log || leader := new.leader || configuration := new.configuration
+            || role := new.role || ballot := new.ballot || votes := new.votes || fresh := new.fresh || next := new.next
+            || match := new.match || first := new.first || heard := new.heard || resent := new.resent
+            || active := new.active || silent := new.silent || heir := new.heir || handing := new.handing
+            || reads := new.reads;
           };
         } or {
-          \* Send a heartbeat.
+          \* Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
           await role = Leader;
-          \* Read heartbeat via Sometimes
+          \* Read quorum via Sometimes
+          await checks > 0;
+          checks := checks - 1;
+          if (IsQuorum(active \cup {self}, configuration.voters)) {
+            silent := DOMAIN next \ active || active := {} || heir := Nobody;
+          } else {
+            \* Macro StepDown()
+            if (role = Leader) {
+              log := log \o fresh;
+              fresh := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+              next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
+            };
+            role := Follower;
+            leader := Nobody;
+            reads := <<>>;
+          };
+        } or {
+          \* Send a heartbeat. A regular one also records how far each member's disk has come.
+          await role = Leader;
+          \* Read heartbeat via Either
           await heartbeats > 0;
           heartbeats := heartbeats - 1;
+          with (regular \in BOOLEAN) {
+            if (regular) {
+              \* Macro Witness(...)
+              with (known = Holdings(configuration, self :> commit @@ match, commit)) {
+                if (known # held /\ (\E disk \in DOMAIN known : known[disk] > Reached(held, disk))) {
+                  held := [disk \in DOMAIN known |-> Max(known[disk], Reached(held, disk))];
+                };
+              };
+            };
+          };
           if (LeaseReads) {
             \* Macro BeginRound()
             round := round + 1;
           };
-          \* Macro Replicate(Servers \ {self})
-          with (all = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all), match[s] + Window)]) {
-            \* Write send via Post
-            with (value = [s \in Servers \ {self} |->
-                            IF next[s] <= snapshot.from
-                            THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                  snapshot |-> Behind(snapshot, all, snapshot.index)]
-                            ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
-                                  previousTerm |-> TermAt(snapshot, all, next[s] - 1),
-                                  entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
-                                  round |-> round]];
-                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-              network := [to \in Servers |->
-                           [from \in Servers |->
-                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
-                             THEN Append(network[to][from], value[to])
-                             ELSE network[to][from]]];
+          \* Macro Replicate(DOMAIN next)
+          with (all = log \o fresh;
+                upTo = [s \in DOMAIN next |->
+                         BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
+            \* Macro Send(...)
+            with (all_15 = [s \in DOMAIN next |->
+                             IF next[s] <= snapshot.from
+                             THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                   snapshot |-> Behind(snapshot, all, snapshot.index)]
+                             ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
+                                   previousTerm |-> TermAt(snapshot, all, next[s] - 1),
+                                   entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
+                                   round |-> round, held |-> held]]) {
+              \* Write send via Post
+              with (value = [s_16 \in DOMAIN all_15 |->
+                              [message |-> all_15[s_16], disk |-> identity.disk,
+                               cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                               yourDisk |-> DiskOf(configuration, s_16),
+                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s_16)),
+                                                 IF all_15[s_16].term = 0 THEN 0 ELSE Reached(match, s_16))]];
+                    lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                network := [to \in Servers |->
+                             [from \in Servers |->
+                               IF /\ to \in DOMAIN value \ lost
+                                  /\ from = value[to].message.from
+                                  /\ Len(network[to][from]) < Capacity
+                               THEN Append(network[to][from], value[to])
+                               ELSE network[to][from]]];
+              };
             };
-            next := [s \in Servers |->
-                      IF s \notin Servers \ {self} THEN next[s]
+            next := [s \in DOMAIN next |->
+                      IF s \notin DOMAIN next THEN next[s]
                       ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
                       ELSE Max(next[s], upTo[s] + 1)];
           };
         } or {
+          \* Greet the other members while there is no leader.
+          await leader = Nobody;
+          \* Read heartbeat via Either
+          await heartbeats > 0;
+          heartbeats := heartbeats - 1;
+          with (form \in BOOLEAN) {
+            await form;
+          };
+          \* Macro Send(...)
+          with (all = [s \in DOMAIN configuration.members \ {self} |-> [kind |-> Hello, from |-> self, term |-> 0]]) {
+            \* Write send via Post
+            with (value = [s \in DOMAIN all |->
+                            [message |-> all[s], disk |-> identity.disk,
+                             cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                             yourDisk |-> DiskOf(configuration, s),
+                             yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                               IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+              network := [to \in Servers |->
+                           [from \in Servers |->
+                             IF /\ to \in DOMAIN value \ lost
+                                /\ from = value[to].message.from
+                                /\ Len(network[to][from]) < Capacity
+                             THEN Append(network[to][from], value[to])
+                             ELSE network[to][from]]];
+            };
+          };
+        } or {
           \* Handle all queued client requests.
-          \* Read requests[self] via Queued
+          await heir = Nobody;
+          \* Read requests[self] via Submitted
           await requests[self] # <<>>;
-          with (batch = requests[self]) {
+          with (all = requests[self]) {
             requests[self] := <<>>;
-            \* Macro HandleRequests(batch)
-            if (role = Leader) {
-              with (writes = SelectSeq(batch, IsWrite);
-                    gets = SelectSeq(batch, IsRead);
-                    members = Members(snapshot, log \o fresh)) {
-                \* Read promised via Promised
-                with (servers \in SUBSET {s \in Servers : self \in promises[s]};
-                      leads = ~handing /\ IsQuorum({self} \cup servers, members)) {
-                  fresh := fresh
-                           \o [i \in 1..Len(writes) |-> [term |-> term, members |-> members, request |-> writes[i]]];
-                  if (gets # <<>>) {
-                    if (~leads) {
-                      \* Macro BeginRound()
-                      round := round + 1;
+            with (batch = [i \in 1..Len(all) |-> [request |-> all[i], forwards |-> Forwarding, end |-> i]]) {
+              if (role = Leader) {
+                \* Macro HandleRequests(batch, self)
+                with (writes = SelectSeq(batch, IsWrite);
+                      gets = SelectSeq(batch, IsRead);
+                      end2 = IF fresh = <<>> THEN EndAt(snapshot, log, Last(snapshot, log))
+                             ELSE fresh[Len(fresh)].end) {
+                  \* Read promised via Promised
+                  with (servers \in SUBSET {s \in Servers : self \in promises[s]};
+                        leads = ~handing /\ IsQuorum({self} \cup servers, configuration.voters)) {
+                    fresh := fresh
+                             \o [i \in 1..Len(writes) |->
+                                  [term |-> term, request |-> writes[i].request, origin |-> self,
+                                   end |-> end2 + writes[i].end, change |-> <<>>]];
+                    if (gets # <<>>) {
+                      if (~leads) {
+                        \* Macro BeginRound()
+                        round := round + 1;
+                      };
+                      reads := Append(reads,
+                                      [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first),
+                                       origin |-> self, requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
                     };
-                    reads := Append(reads,
-                                    [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first),
-                                     requests |-> gets]);
+                    if (writes # <<>> \/ ~leads) {
+                      \* Macro Replicate(DOMAIN next)
+                      with (all2 = log \o fresh;
+                            upTo = [s \in DOMAIN next |->
+                                     BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
+                        \* Macro Send(...)
+                        with (all_17 = [s \in DOMAIN next |->
+                                         IF next[s] <= snapshot.from
+                                         THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                               snapshot |-> Behind(snapshot, all2, snapshot.index)]
+                                         ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                               previous |-> next[s] - 1,
+                                               previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
+                                               entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
+                                               round |-> round, held |-> held]]) {
+                          \* Write send via Post
+                          with (value = [s_18 \in DOMAIN all_17 |->
+                                          [message |-> all_17[s_18], disk |-> identity.disk,
+                                           cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                           yourDisk |-> DiskOf(configuration, s_18),
+                                           yourIndex |-> Max(Reached(held, DiskOf(configuration, s_18)),
+                                                             IF all_17[s_18].term = 0 THEN 0
+                                                             ELSE Reached(match, s_18))]];
+                                lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                            network := [to \in Servers |->
+                                         [from \in Servers |->
+                                           IF /\ to \in DOMAIN value \ lost
+                                              /\ from = value[to].message.from
+                                              /\ Len(network[to][from]) < Capacity
+                                           THEN Append(network[to][from], value[to])
+                                           ELSE network[to][from]]];
+                          };
+                        };
+                        next := [s \in DOMAIN next |->
+                                  IF s \notin DOMAIN next THEN next[s]
+                                  ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                                  ELSE Max(next[s], upTo[s] + 1)];
+                      };
+                    };
                   };
-                  if (writes # <<>> \/ ~leads) {
-                    \* Macro Replicate(Servers \ {self})
-                    with (all = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all), match[s] + Window)]) {
+                };
+              } else {
+                \* Macro PassOn(batch)
+                with (forwarded = SelectSeq(batch, IsForwarded); redirected = SelectSeq(batch, IsRedirected)) {
+                  if (forwarded # <<>> /\ leader # Nobody) {
+                    \* Macro Send(...)
+                    with (all2 = leader :> [kind |-> Forward, from |-> self, term |-> term, batch |-> forwarded]) {
                       \* Write send via Post
-                      with (value = [s \in Servers \ {self} |->
-                                      IF next[s] <= snapshot.from
-                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
-                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
-                                            previous |-> next[s] - 1,
-                                            previousTerm |-> TermAt(snapshot, all, next[s] - 1),
-                                            entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
-                                            round |-> round]];
+                      with (value = [s \in DOMAIN all2 |->
+                                      [message |-> all2[s], disk |-> identity.disk,
+                                       cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                       yourDisk |-> DiskOf(configuration, s),
+                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                         IF all2[s].term = 0 THEN 0 ELSE Reached(match, s))]];
                             lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                         network := [to \in Servers |->
                                      [from \in Servers |->
                                        IF /\ to \in DOMAIN value \ lost
-                                          /\ from = value[to].from
+                                          /\ from = value[to].message.from
                                           /\ Len(network[to][from]) < Capacity
                                        THEN Append(network[to][from], value[to])
                                        ELSE network[to][from]]];
                       };
-                      next := [s \in Servers |->
-                                IF s \notin Servers \ {self} THEN next[s]
-                                ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
-                                ELSE Max(next[s], upTo[s] + 1)];
+                    };
+                  };
+                  if (redirected # <<>>) {
+                    \* Write answer via Told
+                    with (value = [i \in 1..Len(redirected) |-> RedirectFor(redirected[i].request, leader)]) {
+                      either {
+                        replies := [client \in Clients |->
+                                     LET mine == {i \in 1..Len(value) : value[i].client = client}
+                                     IN IF mine # {} /\ Len(replies[client]) < Capacity
+                                        THEN Append(replies[client],
+                                                    value[CHOOSE i \in mine : \A other \in mine : other <= i])
+                                        ELSE replies[client]];
+                      } or {
+                        await Lossy;
+                      };
                     };
                   };
                 };
               };
-            } else {
+            };
+          };
+        } or {
+          \* Persist the leader's unstable entries, in parallel with their replication.
+          await fresh # <<>>;
+          log := log \o fresh;
+          fresh := <<>>;
+          \* Macro Commit()
+          with (all = log \o fresh; index = ByQuorum(self :> Last(snapshot, log) @@ match, configuration.voters)) {
+            if (index > commit /\ TermAt(snapshot, all, index) = term) {
+              commit := index;
+            };
+          };
+        } or {
+          \* Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
+          await applied < commit;
+          \* This step would nest too deeply for pcal.trans, so an expression computes the set of its
+          \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
+          \* a record to the next one, or to a set of records if it can choose or block.
+          with (new \in
+                LET \* A write of `answer` via the mapping macro Told.
+                    \* The sending side of the replies to clients. A write is a batch of replies, of which each client
+                    \* gets at most its last. The batch may be lost.
+                    WriteTold(state, value) ==
+                      {[state EXCEPT
+                         !.replies = [client \in Clients |->
+                                       LET mine == {i \in 1..Len(value) : value[i].client = client}
+                                       IN IF mine # {} /\ Len(state.replies[client]) < Capacity
+                                          THEN Append(state.replies[client],
+                                                      value[CHOOSE i \in mine : \A other \in mine : other <= i])
+                                          ELSE state.replies[client]]]}
+                      \cup (IF Lossy THEN {state} ELSE {})
+
+                    \* A write of `send` via the mapping macro Post.
+                    \* The sending side of the network. A write maps each recipient to its message. A full link drops
+                    \* the message, and with `Lossy` any link may.
+                    WritePost(state, value) ==
+                      {[state EXCEPT
+                         !.network = [to \in Servers |->
+                                       [from \in Servers |->
+                                         IF /\ to \in DOMAIN value \ lost
+                                            /\ from = value[to].message.from
+                                            /\ Len(state.network[to][from]) < Capacity
+                                         THEN Append(state.network[to][from], value[to])
+                                         ELSE state.network[to][from]]]]
+                       : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send(state, done) ==
+                      LET all == [s \in {done[i].origin : i \in 1..Len(done)} \cap DOMAIN state.next |->
+                                   [kind |-> Committed, from |-> self, term |-> term, index |-> commit,
+                                    requests |-> <<>>]]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN configuration.cluster
+                                                  ELSE state.settled.cluster,
+                                      yourDisk |-> DiskOf(configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send2(state, before) ==
+                      LET all == [s \in DOMAIN before.members \ (DOMAIN state.settled.members \cup {self}) |->
+                                   [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN configuration.cluster
+                                                  ELSE state.settled.cluster,
+                                      yourDisk |-> DiskOf(configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send3(state, all, upTo) ==
+                      LET all_19 == [s \in DOMAIN state.next |->
+                                      IF state.next[s] <= snapshot.from
+                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                            previous |-> state.next[s] - 1,
+                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                            commit |-> commit, round |-> round, held |-> held]]
+                      IN WritePost(state,
+                                   [s_20 \in DOMAIN all_19 |->
+                                     [message |-> all_19[s_20], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN configuration.cluster
+                                                  ELSE state.settled.cluster,
+                                      yourDisk |-> DiskOf(configuration, s_20),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s_20)),
+                                                        IF all_19[s_20].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_20))]])
+
+                    \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
+                    \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
+                    \* instead. `next` advances without waiting for a response (pipelining).
+                    Replicate(state) ==
+                      LET all == state.log \o state.fresh
+                          upTo == [s \in DOMAIN state.next |->
+                                    BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
+                          afterSend3 == Send3(state, all, upTo)
+                      IN {[state2 EXCEPT
+                            !.next = [s \in DOMAIN state.next |->
+                                       IF s \notin DOMAIN state.next THEN state.next[s]
+                                       ELSE IF state.next[s] <= snapshot.from THEN snapshot.index + 1
+                                       ELSE Max(state.next[s], upTo[s] + 1)]]
+                          : state2 \in afterSend3}
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send4(state) ==
+                      LET all == Best(state.match, configuration.voters)
+                                 :> [kind |-> TimeoutNow, from |-> self, term |-> term]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF state.role = Leader THEN configuration.cluster
+                                                  ELSE state.settled.cluster,
+                                      yourDisk |-> DiskOf(configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                    \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
+                    \* it has already sent.
+                    StepDown(state) ==
+                      LET state2 == IF state.role = Leader THEN
+                                      [state EXCEPT
+                                        !.log = state.log \o state.fresh,
+                                        !.fresh = <<>>,
+                                        !.handing = FALSE,
+                                        !.heir = Nobody,
+                                        !.active = {},
+                                        !.silent = {},
+                                        !.next = NoneReached,
+                                        !.match = NoneReached,
+                                        !.heard = NoneReached,
+                                        !.resent = NoneReached]
+                                    ELSE state
+                      IN [state2 EXCEPT !.role = Follower, !.leader = Nobody, !.reads = <<>>]
+
+                    \* Macro Halt
+                    Halt(state, reason) ==
+                      LET state2 == StepDown(state)
+                      IN [state2 EXCEPT
+                           !.role = Halted,
+                           \* Write fate via Reported
+                           !.fates = self :> reason @@ state.fates]
+
+                    \* Macro AnnounceRemovals: Acts on an applied configuration: tells the removed members, and hands
+                    \* over if the leader itself is one of them.
+                    AnnounceRemovals(state, before) ==
+                      LET afterSend2 == Send2(state, before)
+                      IN UNION {IF self \notin DOMAIN state.settled.members /\ self \notin DOMAIN configuration.members
+                                THEN
+                                  LET afterSend4 == UNION {Send4(state3) : state3 \in Replicate(state2)}
+                                  IN {Halt(state3, Dismissed) : state3 \in afterSend4}
+                                ELSE {state2}
+                                : state2 \in afterSend2}
+
+                IN LET old == [machine |-> machine, applied |-> applied, settled |-> settled, marks |-> marks,
+                               replies |-> replies, network |-> network, next |-> next, log |-> log, fresh |-> fresh,
+                               handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
+                               match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
+                               reads |-> reads, fates |-> fates]
+                       all == log \o fresh
+                       done == Entries(snapshot, all, applied + 1,
+                                       BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes))
+                       before == settled
+                       served == SelectSeq(done, LAMBDA entry : entry.origin = self)
+                       state == [old EXCEPT
+                                  !.machine = CarryOutAll(machine, applied + 1, done),
+                                  !.applied = applied + Len(done),
+                                  !.settled = Newest(before, done)]
+                       \* Write mark via Marked
+                       states == {[state EXCEPT
+                                    !.marks = [marks EXCEPT
+                                                ![self] = [[index |-> state.applied, term |-> done[Len(done)].term,
+                                                            commit |-> commit] EXCEPT !.commit = 0]]]}
+                       afterWriteTold ==
+                         UNION {IF served # <<>> THEN
+                                  WriteTold(state2,
+                                            [i \in 1..Len(served) |->
+                                              AnswerFor(state2.machine, state2.applied, served[i].request)])
+                                ELSE {state2}
+                                : state2 \in states}
+                   IN UNION {IF role = Leader /\ Len(served) < Len(done) THEN
+                               LET afterSend == Send(state2, done)
+                               IN UNION {IF \/ state2.settled.index # before.index
+                                            \/ self \notin DOMAIN state2.settled.members
+                                         THEN
+                                           AnnounceRemovals(state3, before)
+                                         ELSE {state3}
+                                         : state3 \in afterSend}
+                             ELSE {state2}
+                             : state2 \in afterWriteTold}) {
+            network := new.network || replies := new.replies || marks := new.marks || fates := new.fates
+            || log := new.log || leader := new.leader || settled := new.settled || machine := new.machine
+            || role := new.role || fresh := new.fresh || next := new.next || match := new.match || heard := new.heard
+            || resent := new.resent || active := new.active || silent := new.silent || heir := new.heir
+            || handing := new.handing || reads := new.reads || applied := new.applied;
+          };
+        } or {
+          \* Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read
+          \* index is applied. A read with round 0 needs no confirmation.
+          await reads # <<>>;
+          with (read = Head(reads)) {
+            await IF read.round = 0 THEN TRUE ELSE ByQuorum(self :> round @@ heard, configuration.voters) >= read.round;
+            await applied >= read.from;
+            reads := Tail(reads);
+            if (read.origin = self) {
               \* Write answer via Told
-              with (value = [i \in 1..Len(batch) |-> RedirectFor(batch[i], leader)]) {
+              with (value = [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])]) {
                 either {
                   replies := [client \in Clients |->
                                LET mine == {i \in 1..Len(value) : value[i].client = client}
@@ -1232,133 +2895,236 @@ ReadFor(machine, index, request) ==
                   await Lossy;
                 };
               };
-            };
-          };
-        } or {
-          \* Persist the leader's unstable entries, in parallel with their replication.
-          await fresh # <<>>;
-          log := log \o fresh;
-          fresh := <<>>;
-          \* Macro Commit()
-          with (all = log \o fresh;
-                index = ByQuorum([match EXCEPT ![self] = Last(snapshot, log)], Members(snapshot, all))) {
-            if (index > commit /\ TermAt(snapshot, all, index) = term) {
-              commit := index;
-            };
-          };
-        } or {
-          \* Apply a batch of committed entries. The leader replies to their clients.
-          await applied < commit;
-          with (done = Entries(snapshot, log \o fresh, applied + 1, Min(commit, applied + Batch))) {
-            machine := CarryOutAll(machine, applied + 1, done);
-            applied := applied + Len(done);
-            with (served = SelectSeq(done, HasRequest)) {
-              if (role = Leader /\ served # <<>>) {
-                \* Write answer via Told
-                with (value = [i \in 1..Len(served) |-> AnswerFor(machine, applied, served[i].request)]) {
-                  either {
-                    replies := [client \in Clients |->
-                                 LET mine == {i \in 1..Len(value) : value[i].client = client}
-                                 IN IF mine # {} /\ Len(replies[client]) < Capacity
-                                    THEN Append(replies[client],
-                                                value[CHOOSE i \in mine : \A other \in mine : other <= i])
-                                    ELSE replies[client]];
-                  } or {
-                    await Lossy;
-                  };
+            } else {
+              \* Macro Send(...)
+              with (all = read.origin
+                          :> [kind |-> Committed, from |-> self, term |-> term, index |-> read.from,
+                              requests |-> read.requests]) {
+                \* Write send via Post
+                with (value = [s \in DOMAIN all |->
+                                [message |-> all[s], disk |-> identity.disk,
+                                 cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                 yourDisk |-> DiskOf(configuration, s),
+                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                   IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                      lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                  network := [to \in Servers |->
+                               [from \in Servers |->
+                                 IF /\ to \in DOMAIN value \ lost
+                                    /\ from = value[to].message.from
+                                    /\ Len(network[to][from]) < Capacity
+                                 THEN Append(network[to][from], value[to])
+                                 ELSE network[to][from]]];
                 };
-              };
-            };
-          };
-        } or {
-          \* Answer the oldest batch of reads, once its round is confirmed and its read index is applied. A lease read
-          \* has round 0, so it needs no confirmation.
-          await reads # <<>>;
-          with (read = Head(reads)) {
-            await ByQuorum([heard EXCEPT ![self] = round], Members(snapshot, log \o fresh)) >= read.round;
-            await applied >= read.from;
-            reads := Tail(reads);
-            \* Write answer via Told
-            with (value = [i \in 1..Len(read.requests) |-> ReadFor(machine, applied, read.requests[i])]) {
-              either {
-                replies := [client \in Clients |->
-                             LET mine == {i \in 1..Len(value) : value[i].client = client}
-                             IN IF mine # {} /\ Len(replies[client]) < Capacity
-                                THEN Append(replies[client], value[CHOOSE i \in mine : \A other \in mine : other <= i])
-                                ELSE replies[client]];
-              } or {
-                await Lossy;
               };
             };
           };
         } or {
           \* Take a snapshot and compact the log.
-          await applied - snapshot.from > 2 * Keep /\ applied <= Last(snapshot, log);
-          snapshot := [Behind(snapshot, log, applied - Keep) EXCEPT !.index = applied, !.machine = machine]
-          || log := Entries(snapshot, log, applied - Keep + 1, Last(snapshot, log));
-          \* A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
-          \* avoids sending a snapshot to a server that is down.
-          next := [s \in Servers |-> Max(next[s], snapshot.from + 1)];
-        } or {
-          \* Handle an operator's membership change. The leader cannot remove itself.
-          \* Read change via Wanted
-          await changes > 0;
-          changes := changes - 1;
-          with (server2 \in Servers; decides \in BOOLEAN; wish = [server |-> server2, decides |-> decides]) {
-            if (role = Leader /\ wish.server # self) {
-              \* Macro ChangeMembers(wish)
-              with (all = log \o fresh;
-                    members = Members(snapshot, all);
-                    changed = IF wish.decides THEN members \cup {wish.server} ELSE members \ {wish.server}) {
-                if (changed # members) {
-                  await commit >= first /\ MembersAt(snapshot, all, commit) = members;
-                  fresh := Append(fresh, [term |-> term, members |-> changed, request |-> NoRequest]);
-                  \* Macro Replicate(Servers \ {self})
-                  with (all2 = log \o fresh; upTo = [s \in Servers |-> Min(Last(snapshot, all2), match[s] + Window)]) {
-                    \* Write send via Post
-                    with (value = [s \in Servers \ {self} |->
-                                    IF next[s] <= snapshot.from
-                                    THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                          snapshot |-> Behind(snapshot, all2, snapshot.index)]
-                                    ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
-                                          previous |-> next[s] - 1,
-                                          previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
-                                          entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
-                                          round |-> round]];
-                          lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-                      network := [to \in Servers |->
-                                   [from \in Servers |->
-                                     IF /\ to \in DOMAIN value \ lost
-                                        /\ from = value[to].from
-                                        /\ Len(network[to][from]) < Capacity
-                                     THEN Append(network[to][from], value[to])
-                                     ELSE network[to][from]]];
-                    };
-                    next := [s \in Servers |->
-                              IF s \notin Servers \ {self} THEN next[s]
-                              ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
-                              ELSE Max(next[s], upTo[s] + 1)];
-                  };
-                };
-              };
+          await applied <= Last(snapshot, log);
+          with (end2 = EndAt(snapshot, log, applied)) {
+            await applied - snapshot.from > 2 * Keep \/ end2 - snapshot.end > 2 * KeepBytes;
+            with (from2 = Max(applied - Keep, Within(snapshot, log, snapshot.from + 1, applied, end2 - KeepBytes))) {
+              snapshot := [Behind(snapshot, log, from2) EXCEPT !.index = applied, !.machine = machine]
+              || log := Entries(snapshot, log, from2 + 1, Last(snapshot, log));
             };
           };
+          \* A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
+          \* avoids sending a snapshot to a server that is down.
+          next := [s \in DOMAIN next |-> Max(next[s], snapshot.from + 1)];
         } or {
-          \* Transfer leadership: tell a follower whose log is complete to start an election immediately.
-          await role = Leader;
+          \* This step would nest too deeply for pcal.trans, so an expression computes the set of its
+          \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
+          \* a record to the next one, or to a set of records if it can choose or block.
+          with (new \in
+                LET \* A write of `send` via the mapping macro Post.
+                    \* The sending side of the network. A write maps each recipient to its message. A full link drops
+                    \* the message, and with `Lossy` any link may.
+                    WritePost(state, value) ==
+                      {[state EXCEPT
+                         !.network = [to \in Servers |->
+                                       [from \in Servers |->
+                                         IF /\ to \in DOMAIN value \ lost
+                                            /\ from = value[to].message.from
+                                            /\ Len(state.network[to][from]) < Capacity
+                                         THEN Append(state.network[to][from], value[to])
+                                         ELSE state.network[to][from]]]]
+                       : lost \in (IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}})}
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send(state) ==
+                      LET all == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF role = Leader THEN state.configuration.cluster
+                                                  ELSE settled.cluster,
+                                      yourDisk |-> DiskOf(state.configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                    \* Macro OfferLeadership: Tells the target of a leadership transfer to start an election, once its
+                    \* log is complete.
+                    OfferLeadership(state) ==
+                      IF state.match[state.heir] = Last(snapshot, log \o state.fresh) THEN
+                        UNION {Send(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
+                      ELSE {state}
+
+                    \* Macro HandOver: Begins a leadership transfer. The leader takes no requests until its next quorum
+                    \* check, so that `to` catches up.
+                    HandOver(state, to2) == OfferLeadership([state EXCEPT !.heir = to2])
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send2(state, to2, all, upTo) ==
+                      LET all_21 == [s \in to2 |->
+                                      IF state.next[s] <= snapshot.from
+                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                            previous |-> state.next[s] - 1,
+                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                            commit |-> commit, round |-> round, held |-> held]]
+                      IN WritePost(state,
+                                   [s_22 \in DOMAIN all_21 |->
+                                     [message |-> all_21[s_22], disk |-> identity.disk,
+                                      cluster |-> IF role = Leader THEN state.configuration.cluster
+                                                  ELSE settled.cluster,
+                                      yourDisk |-> DiskOf(state.configuration, s_22),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_22)),
+                                                        IF all_21[s_22].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_22))]])
+
+                    \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
+                    \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
+                    \* instead. `next` advances without waiting for a response (pipelining).
+                    Replicate(state, to2) ==
+                      LET all == log \o state.fresh
+                          upTo == [s \in to2 |->
+                                    BatchEnd(snapshot, all, state.match[s], Last(snapshot, all), Window, WindowBytes)]
+                          afterSend2 == Send2(state, to2, all, upTo)
+                      IN {[state2 EXCEPT
+                            !.next = [s \in DOMAIN state.next |->
+                                       IF s \notin to2 THEN state.next[s]
+                                       ELSE IF state.next[s] <= snapshot.from THEN snapshot.index + 1
+                                       ELSE Max(state.next[s], upTo[s] + 1)]]
+                          : state2 \in afterSend2}
+
+                    \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new configuration
+                    \* takes effect at once.
+                    AppendChange(state, order) ==
+                      LET all == log \o state.fresh
+                          index == Last(snapshot, all) + 1
+                          entry2 == [term |-> term, request |-> NoRequest, origin |-> Nobody,
+                                     end |-> EndAt(snapshot, all, index - 1),
+                                     change |-> IF <<Reconfigured(state.configuration, order)>> = <<>> THEN <<>>
+                                                ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
+                                                         !.index = index]>>]
+                          states == {[state EXCEPT
+                                       !.fresh = Append(state.fresh, entry2),
+                                       !.configuration = Newest(state.configuration, <<entry2>>)]}
+                      IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                    states2 == {[state2 EXCEPT
+                                                  !.next = [s \in others |->
+                                                             IF s \in DOMAIN state.next THEN state.next[s] ELSE index],
+                                                  !.match = [s \in others |-> Reached(state.match, s)],
+                                                  !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                  !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                IN UNION {Replicate(state3, others) : state3 \in states2}
+                                : state2 \in states}
+
+                    \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
+                    \* previous change and an entry of the current term are committed, so that the voters of any two
+                    \* leaders differ by at most one server. A learner becomes a voter only when it has caught up, and a
+                    \* voter is removed only if a quorum of the others responds.
+                    HandleOrder(state, order) ==
+                      LET s2 == order.server
+                          rest == state.configuration.voters \ {order.server}
+                      IN IF role = Leader /\ state.heir = Nobody /\ order.base \in {0, state.configuration.index} THEN
+                           IF order.operation = MoveLeader THEN
+                             IF s2 \in state.configuration.voters \ {self} THEN HandOver(state, s2) ELSE {state}
+                           ELSE IF /\ commit >= Max(first, state.configuration.index)
+                                   /\ (s2 \in DOMAIN state.configuration.members)
+                                      = (order.operation \notin {AddVoter, AddLearner})
+                                   /\ order.operation = Promote
+                                      => /\ s2 \notin state.configuration.voters \cup silent
+                                         /\ state.match[s2] >= Max(first, commit - Window)
+                                   /\ order.operation = Remove
+                                      => IsQuorum({v \in rest \ silent : DiskOf(state.configuration, v) # 0}, rest)
+                           THEN
+                             AppendChange(state, order)
+                           ELSE {state}
+                         ELSE {state}
+
+                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                    \* message's term. A greeting and its response have no term.
+                    Send3(state, order) ==
+                      LET all == leader :> [kind |-> Propose, from |-> self, term |-> term, order |-> order]
+                      IN WritePost(state,
+                                   [s \in DOMAIN all |->
+                                     [message |-> all[s], disk |-> identity.disk,
+                                      cluster |-> IF role = Leader THEN state.configuration.cluster
+                                                  ELSE settled.cluster,
+                                      yourDisk |-> DiskOf(state.configuration, s),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
+                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+
+                IN LET old == [changes |-> changes, heir |-> heir, handing |-> handing, network |-> network,
+                               fresh |-> fresh, configuration |-> configuration, next |-> next, match |-> match,
+                               heard |-> heard, resent |-> resent]
+                       \* Handle an operator's request. A follower forwards one that cannot take effect twice.
+                       states == IF role = Leader => commit >= Max(first, configuration.index) THEN
+                                   \* Read change via Wanted
+                                   IF changes > 0 THEN {[old EXCEPT !.changes = changes - 1]} ELSE {}
+                                 ELSE {}
+                   IN UNION {UNION {UNION {LET order == NewOrder(operation, server2)
+                                           IN IF role = Leader THEN HandleOrder(state, order)
+                                              ELSE IF leader # Nobody /\ order.base # 0 THEN Send3(state, order)
+                                              ELSE {state}
+                                           : server2 \in Servers}
+                                    : operation \in Operations}
+                             : state \in states}) {
+            network := new.network || changes := new.changes || configuration := new.configuration || fresh := new.fresh
+            || next := new.next || match := new.match || heard := new.heard || resent := new.resent || heir := new.heir
+            || handing := new.handing;
+          };
+        } or {
+          \* Transfer leadership to the voter with the longest log.
+          await role = Leader /\ heir = Nobody /\ configuration.voters # {self};
           \* Read transfer via Sometimes
           await transfers > 0;
           transfers := transfers - 1;
-          with (heir \in {s \in Members(snapshot, log \o fresh) \ {self} : match[s] = Last(snapshot, log \o fresh)}) {
+          \* Macro HandOver(...)
+          heir := Best(match, configuration.voters \ {self});
+          \* Macro OfferLeadership()
+          if (match[heir] = Last(snapshot, log \o fresh)) {
             handing := TRUE;
-            \* Write send via Post
-            with (value = [s \in {heir} |-> [kind |-> TimeoutNow, from |-> self, term |-> term]];
-                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-              network := [to \in Servers |->
-                           [from \in Servers |->
-                             IF to \in DOMAIN value \ lost /\ from = value[to].from /\ Len(network[to][from]) < Capacity
-                             THEN Append(network[to][from], value[to])
-                             ELSE network[to][from]]];
+            \* Macro Send(...)
+            with (all = heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]) {
+              \* Write send via Post
+              with (value = [s \in DOMAIN all |->
+                              [message |-> all[s], disk |-> identity.disk,
+                               cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                               yourDisk |-> DiskOf(configuration, s),
+                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                 IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                    lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                network := [to \in Servers |->
+                             [from \in Servers |->
+                               IF /\ to \in DOMAIN value \ lost
+                                  /\ from = value[to].message.from
+                                  /\ Len(network[to][from]) < Capacity
+                               THEN Append(network[to][from], value[to])
+                               ELSE network[to][from]]];
+              };
             };
           };
         } or {
@@ -1367,8 +3133,24 @@ ReadFor(machine, index, request) ==
           await crashes > 0;
           crashes := crashes - 1;
           goto start;
+        } or {
+          \* Lose the disk, and restart with an empty one or with a copy that lacks the log.
+          \* Read loss via Sometimes
+          await losses > 0;
+          losses := losses - 1;
+          if (Wipes) {
+            identity := NoIdentity || term := 0 || vote := Nobody || snapshot := NoSnapshot || held := NoneReached;
+          };
+          log := Entries(snapshot, log, snapshot.from + 1, snapshot.index) || fresh := <<>> || role := Follower;
+          commit := snapshot.index || applied := snapshot.index || machine := snapshot.machine;
+          goto start;
         };
       };
+    \* Leave time for the last messages and replies to get out.
+    leave:
+      \* Read election via Sometimes
+      await timeouts > 0;
+      timeouts := timeouts - 1;
   }
 
   fair process (client2 \in Clients)
@@ -1473,12 +3255,15 @@ LeaderCompleteness ==
     role[a] = Leader /\ term[a] >= term[b] =>
       End(a) >= commit[b] /\ \A i \in Common(a, b, commit[b]) : At(a, i) = At(b, i)
 
-\* TRUE if the log of `s` is up to date enough for a quorum to vote for it.
+\* TRUE if the log of `s` is up to date enough for a quorum to vote for it, with disks that count.
 CouldLead(s) ==
-  LET Grants(v) == \/ LastTerm(snapshot[s], log[s]) > LastTerm(snapshot[v], log[v])
+  LET last == Newest(snapshot[s].configuration, log[s])
+      Grants(v) == \/ LastTerm(snapshot[s], log[s]) > LastTerm(snapshot[v], log[v])
                    \/ /\ LastTerm(snapshot[s], log[s]) = LastTerm(snapshot[v], log[v])
                       /\ Last(snapshot[s], log[s]) >= Last(snapshot[v], log[v])
-  IN IsQuorum({v \in Servers : Grants(v)}, Members(snapshot[s], log[s]))
+  IN /\ s \in last.voters => Counts(last, s, identity[s].disk)
+     /\ s \in last.voters \/ s \in settled[s].voters
+     /\ IsQuorum({v \in Servers : Grants(v) /\ Counts(last, v, identity[v].disk)}, last.voters)
 
 \* Every server that could win an election has all committed entries on disk.
 NothingCanBeUndone ==
@@ -1493,13 +3278,43 @@ StateMachineSafety ==
     /\ \A i \in Common(a, b, Min(commit[a], commit[b])) : At(a, i) = At(b, i)
     /\ applied[a] = applied[b] => machine[a] = machine[b]
 
-\* Every committed entry is on the disks of a quorum.
+\* Every committed entry is on the disks of a quorum, in its own configuration or in one that is in effect somewhere.
 CommittedIsOnDisk ==
   \A s \in Servers :
     LET Has(other) == commit[s] <= Last(snapshot[other], log[other])
                       /\ (commit[s] > snapshot[other].from /\ commit[s] > snapshot[s].from
                           => log[other][commit[s] - snapshot[other].from] = At(s, commit[s]))
-    IN IsQuorum({other \in Servers : Has(other)}, MembersAt(snapshot[s], All(s), commit[s]))
+    IN \/ commit[s] = 0
+       \/ \E c \in {ConfigurationAt(snapshot[s], All(s), commit[s])} \cup {configuration[other] : other \in Servers} :
+            IsQuorum({other \in Servers : Has(other)}, c.voters)
+
+\* A server halts only if it was removed or has lost its disk, and for that reason.
+HaltsAreJustified ==
+  \A s \in DOMAIN fates :
+    CASE fates[s] = Dismissed -> \E other \in Servers : identity[s].disk \in settled[other].retired
+      [] fates[s] = OtherDisk -> origins[s] > 1
+      [] OTHER -> losses < Losses
+
+\* A server that has lost entries which the leader knows it had does not get them again, as if nothing had happened.
+LossIsNotHidden ==
+  [][\A a, b \in Servers :
+       role[a] = Leader /\ term[a] = term[b] /\ Reached(match[a], b) > End(b) => End(b)' <= End(b)]_vars
+
+\* With two servers and no heartbeats or clients, a leader gets one response, so it survives only one quorum check.
+UnheardLeaderStepsDown == checks = 0 => \A s \in Servers : role[s] # Leader
+
+\* A server answers a write only after it has applied it, so its client can read the write there.
+AnswersFollowApplying ==
+  [][\A c \in Clients, s \in Servers :
+       Len(replies'[c]) > Len(replies[c]) /\ server[c] = s /\ Forwarding /\ Impatience = 0 =>
+         applied'[s] >= replies'[c][Len(replies'[c])].seen]_vars
+
+\* The size of the entries in a message is bounded, unless there is only one. Each request has size 1.
+MessagesAreBounded ==
+  \A a, b \in Servers : \A i \in 1..Len(network[a][b]) :
+    LET m == network[a][b][i].message
+    IN m.kind = AppendEntries =>
+         Cardinality({j \in 1..Len(m.entries) : m.entries[j].origin # Nobody}) <= WindowBytes
 
 \* A leader never overwrites or removes entries, except by compaction.
 LeaderAppendOnly ==
@@ -1530,11 +3345,21 @@ TheStoreIsSound == \A s \in Servers : IsSound(machine[s].store)
 
 \* A state constraint that exploits symmetry: two timeouts allow at most two candidates, so the last server can stay a
 \* follower.
-TwoStand == role[NumServers] = Follower
+TwoStand == role[NumServers] \notin {Candidate, Leader}
+
+\* A state constraint: after the loss of a disk, the servers without data are not a majority. Otherwise they could found
+\* a second cluster.
+OneFounding == losses < Losses => ~IsQuorum({s \in Servers : Last(snapshot[s], log[s]) = 0}, 1..Founders)
+
+\* The loss of a disk loses no committed entry.
+DiskLossUndoesNothing == OneFounding => NothingCanBeUndone
+
+\* A state constraint: only server 1 campaigns.
+OneStands == \A s \in Servers : role[s] \in {Candidate, Leader} => s = 1
 
 \* A state constraint: server 1 campaigns only in odd terms and server 2 only in even terms, as in figure 8 of the
 \* paper.
-Rivals == \A s \in Servers : role[s] # Follower => s = IF term[s] % 2 = 1 THEN 1 ELSE 2
+Rivals == \A s \in Servers : role[s] \in {Candidate, Leader} => s = IF term[s] % 2 = 1 THEN 1 ELSE 2
 
 \* A state constraint for stale reads: while two servers both consider themselves leader, a write completes and then a
 \* read follows.

@@ -9,8 +9,7 @@ use std::time::{Duration, Instant};
 
 use mimalloc::MiMalloc;
 use mpcal_runtime::value::Seq;
-use raftkv::config::constants;
-use raftkv::raft::{Entry, Request};
+use raftkv::raft::{Constants, Entry, Request};
 use raftkv::store;
 
 #[global_allocator]
@@ -27,11 +26,12 @@ fn entry(index: i64, key: i64) -> Entry {
     let (key, value) = (store::blob(format!("key-{key:08}").as_bytes()), store::blob(&[b'x'; 100]));
     let command = store::single(store::put(key, value, 0));
     let (client, number, seen) = (1 + index % CLIENTS, 1 + index / CLIENTS, (index - CLIENTS).max(0));
-    Entry { request: Request { client, number, seen, command }, term: 1, members: Default::default() }
+    Entry { request: Request { client, number, seen, command }, term: 1, origin: 1, end: 0, change: Seq::new() }
 }
 
 fn main() {
-    let constants = constants(3, 50_000);
+    let constants =
+        Constants { history: 10_000, sessions: 10_000, ..Constants::checked(store::between, store::total_size) };
     println!("| commands at a time | microseconds for one |\n| --- | --- |");
     for batch in [1, 8, 32] {
         let mut machine = constants.new_machine().expect("`NewMachine` is a constant expression");

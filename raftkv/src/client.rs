@@ -27,9 +27,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address};
-use mpcal_runtime::resource::{
-    input, output, Batched, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer,
-};
+use mpcal_runtime::resource::{input, output, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::Node;
 use parking_lot::Mutex;
@@ -43,9 +41,7 @@ use crate::model::{Action, Command, Content, Outcome};
 use crate::raft::{
     self, Answered, Asked, ClientParameters, Constants, Queued, Reply, ReplyRecord, Report, Request, Sometimes,
 };
-use crate::wire::{
-    self, AnyRequest, AnyResponse, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME,
-};
+use crate::wire::{self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME};
 use crate::{defaults, network, store, text};
 
 pub use self::watch::{Event, Watcher};
@@ -53,7 +49,7 @@ pub use self::watch::{Event, Watcher};
 /// Sends the client's requests to the servers. The model describes this output with its `Queued` mapping macro.
 ///
 /// A request to an unreachable server is dropped. The model allows for such losses.
-impl Queued for Family<i64, Batched<Output<Request>>> {}
+impl Queued for Family<i64, Output<Request>> {}
 
 /// Receives the servers' replies to a client. Each server's replies arrive in the order in which it sent them. The
 /// model describes this input with its `Reply` mapping macro.
@@ -142,12 +138,12 @@ pub struct Client {
 /// A routing table that delivers the servers' replies to the client sessions in this process. It maps each session id
 /// to that session's reply queue.
 #[derive(Default)]
-pub(crate) struct SessionRoutes(Mutex<HashMap<i64, InputSender<ReplyRecord>>>, std::sync::OnceLock<()>);
+struct SessionRoutes(Mutex<HashMap<i64, InputSender<ReplyRecord>>>);
 
 impl SessionRoutes {
     /// Passes a server's `reply` to the client session that it is addressed to. Drops the reply if no such session runs
     /// in this process.
-    pub(crate) fn deliver(&self, reply: ReplyRecord) {
+    fn deliver(&self, reply: ReplyRecord) {
         if let Some(replies) = self.0.lock().get(reply.client()) {
             // Dropping a reply when the queue is full is safe, because the session retries.
             let _ = replies.try_send(reply);
@@ -221,12 +217,12 @@ impl Client {
     /// `timeout` applies to each command.
     #[must_use]
     pub fn new(addresses: BTreeMap<i64, SocketAddr>, secret: Option<Secret>, timeout: Duration) -> Self {
-        Self::with_addresses(addresses.into_iter().map(|(id, socket)| (id, socket.into())).collect(), secret, timeout)
-    }
-
-    /// Creates a client like [`new`](Self::new), with addresses that may be names.
-    pub(crate) fn with_addresses(servers: BTreeMap<i64, Address>, secret: Option<Secret>, timeout: Duration) -> Self {
-        Self::start(servers, Vec::new(), secret, timeout)
+        Self::start(
+            addresses.into_iter().map(|(id, socket)| (id, socket.into())).collect(),
+            Vec::new(),
+            secret,
+            timeout,
+        )
     }
 
     fn start(
@@ -247,21 +243,9 @@ impl Client {
             let directory = directory.clone();
             links.spawn(host::task(async move { directory.keep_fresh().await }));
         }
-        let constants = Arc::new(defaults::constants(addresses.len(), 0));
+        let constants = Arc::new(defaults::client_constants(addresses.len()));
         let idle = Mutex::default();
         Self { constants, addresses, requests, routes, idle, timeout, directory, _links: links }
-    }
-
-    /// Lets a client inside a server's process reach that server without TCP. `server` is the server's id, and
-    /// `requests` is its request queue.
-    ///
-    /// Returns the modified client and the reply queues of its sessions. The server must deliver its replies to those
-    /// queues.
-    pub(crate) fn with_local_server(mut self, server: i64, requests: Output<Request>) -> (Self, Arc<SessionRoutes>) {
-        self.requests.insert(server, requests);
-        let routes = self.routes.clone();
-        routes.1.get_or_init(|| ());
-        (self, routes)
     }
 
     /// Returns the client address that each server had when this client was created, by server id.
@@ -326,7 +310,7 @@ impl Client {
     }
 
     /// Runs a command of the current model like [`run`](Self::run).
-    pub(crate) async fn run_current(&self, command: raft::Command) -> Result<raft::Outcome, Error> {
+    async fn run_current(&self, command: raft::Command) -> Result<raft::Outcome, Error> {
         let called = async {
             let idle = self.idle.lock().pop();
             let session = match idle {
@@ -354,7 +338,7 @@ impl Client {
         let (commands, wish) = input(1);
         let (report, reports) = output(1);
         let (reply_sender, replies) = input(MAX_REPLIES);
-        let requests = self.requests.iter().map(|(server, queue)| (*server, Batched::new(queue.clone(), 1)));
+        let requests = self.requests.iter().map(|(server, queue)| (*server, queue.clone()));
         let parameters = ClientParameters {
             wish,
             requests: requests.collect::<Family<_, _>>(),
@@ -440,7 +424,7 @@ async fn run_connection(
                 let ended = tokio::select! {
                     biased;
                     result = read_replies(reader, &routes, &waiting_since) => result,
-                    written = write_requests(writer, first, &outgoing, &waiting_since, &routes) => written,
+                    written = write_requests(writer, first, &outgoing, &waiting_since) => written,
                 };
                 tracing::debug!(server, ?ended, "connection to the server closed");
             }
@@ -464,10 +448,8 @@ async fn read_replies(mut reader: Reader, routes: &SessionRoutes, waiting_since:
         match host::timeout(RECONNECT_TIMEOUT / 4, reader.next()).await {
             Ok(response) => {
                 *waiting_since.lock() = None;
-                match response? {
-                    AnyResponse::Reply(reply) => routes.deliver(to_current::reply(&reply)),
-                    AnyResponse::Current(reply) => routes.deliver(reply),
-                    AnyResponse::News(..) | AnyResponse::Compacted(_) | AnyResponse::Status(_) => {}
+                if let ServerResponse::Reply(reply) = response? {
+                    routes.deliver(to_current::reply(&reply));
                 }
             }
             // Part of a large reply has arrived, so the server is alive.
@@ -490,12 +472,8 @@ async fn write_requests(
     first: Request,
     outgoing: &OutputReceiver<Request>,
     waiting_since: &WaitingSince,
-    routes: &SessionRoutes,
 ) -> io::Result<()> {
-    let encode = |request| match routes.1.get() {
-        Some(()) => AnyRequest::Current(request),
-        None => AnyRequest::Request(to_released::request(&request)),
-    };
+    let encode = |request| ClientRequest::Request(to_released::request(&request));
     let mut next = first;
     loop {
         waiting_since.lock().get_or_insert_with(host::now);

@@ -1,81 +1,49 @@
 //! Server startup: binds the parameters of the model's `Server` archetype to sockets, durable storage and timers.
-//!
-//! The marker `impl`s below declare which resource implements each mapping macro of the model.
 
+use std::future::Future;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, Context, Result};
-use mpcal_runtime::host::{self, Listener};
-use mpcal_runtime::resource::{
-    input, output, Batched, Delivery, Durable, DurableLog, Each, Family, Input, InputSender, MailboxConfig, Mailboxes,
-    Output, Shared, Timer,
-};
-use mpcal_runtime::value::Seq;
-use mpcal_runtime::wal::{Wal, WalConfig};
+use anyhow::{anyhow, ensure, Context, Result};
+use mpcal_runtime::host::{self, Address, Channels, Listener};
+use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::client::Client;
-use crate::etcd;
+use crate::consensus::data_directory::DataDirectory;
+use crate::consensus::fate::Fate;
+use crate::consensus::members::Details;
+use crate::consensus::orders::Orders;
+use crate::consensus::peers::{self, PeerPort};
+use crate::consensus::requests::{Answers, Requests};
+use crate::consensus::sessions::Sessions;
+use crate::consensus::timer::ElectionTimer;
+use crate::consensus::{join, pacemaker, progress};
+use crate::defaults;
+use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
-use crate::network::{ClientAddresses, Network, Port};
-use crate::raft::{
-    self, Inbox, Message, Post, Queued, ReplyRecord, Request, ServerParameters, Sometimes, Told, Wanted, Wish, NOBODY,
-};
+use crate::handle::HandleParts;
+use crate::network::{ClientAddresses, Network};
+use crate::raft::{self, Constants, ServerParameters, NOBODY};
 use crate::read_lease::{Promise, Promised};
+use crate::settings::{ClientListener, ConsensusSettings, InitialMember, Settings};
 
-pub use crate::handle::Handle;
+pub use crate::consensus::data_directory::create_data_directory;
+pub use crate::consensus::members::Member;
+pub use crate::handle::{ChangeError, Handle, Leadership};
 pub use crate::topology::Cluster;
 
-/// Receives Raft messages from other servers over TCP. The model describes this input with its `Inbox` mapping macro.
-///
-/// Each sender's messages arrive in order. Messages to an unreachable server are dropped.
-impl Inbox for Mailboxes<i64, Message> {}
-
-/// Sends Raft messages to other servers. One write can send a separate message to each of several servers. The model
-/// describes this output with its `Post` mapping macro.
-impl Post for Each<Mailboxes<i64, Message>> {}
-
-/// Feeds client requests to the server. Requests queue up while the server is busy, and one read takes them as a batch.
-/// The model describes this queue with its `Queued` mapping macro.
-impl Queued for Family<i64, Batched<Input<Request>>> {}
-
-/// Passes the server's replies to the gateway, which forwards them to the clients. The replies of one server step form
-/// one batch. The model describes this output with its `Told` mapping macro.
-impl Told for Output<Seq<ReplyRecord>> {}
-
-/// Signals an event that can happen to the server at any time. The model describes such events with its `Sometimes`
-/// mapping macro.
-///
-/// The server has three of them: a request to transfer leadership, a heartbeat that is due, and `crash`. A real server
-/// never receives `crash`, which exists only so that the model can describe the death of the process.
-impl Sometimes for Input<bool> {}
-
-/// Feeds the server an administrator's requests to add a server to the cluster or to remove one. The model describes
-/// this input with its `Wanted` mapping macro.
-impl Wanted for Input<Wish> {}
-
-/// The interval between the leader's regular heartbeats.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
 /// The delay before the leader sends an early heartbeat after it has applied entries.
-///
-/// The heartbeat tells the followers the new commit index. It is skipped if new entries are appended during the delay,
-/// because replicating them also sends the commit index.
 const EARLY_HEARTBEAT_DELAY: Duration = Duration::from_millis(1);
-/// The range of the randomized election timeout.
-const ELECTION_TIMEOUT: std::ops::Range<Duration> = Duration::from_millis(200)..Duration::from_millis(400);
-/// The maximum number of queued client requests that the server takes and handles as one batch.
-const MAX_REQUEST_BATCH: usize = 256;
+/// The longest election timeout that a server accepts.
+const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 /// The capacity of the server's queue of client requests.
 const MAX_REQUESTS: usize = 4096;
-/// The version number of the format in which raftkv stores its state in the write-ahead log.
-const SCHEMA: u32 = 2;
-/// The maximum size of a message between servers, in bytes. A whole snapshot of the store is sent as one message, so
-/// the limit is as high as the transport allows.
-const MAX_MESSAGE: usize = u32::MAX as usize;
-/// The capacity of the queue in which replies to clients wait until the write-ahead log has been fsynced.
+/// The capacity of the server's queue of operators' requests.
+const MAX_ORDERS: usize = 16;
+/// The capacity of each queue in which replies to clients wait until the write-ahead log has been fsynced.
 ///
 /// The capacity counts batches of replies. Each step of the server produces at most one batch.
 const MAX_REPLY_BATCHES: usize = 1024;
@@ -87,17 +55,175 @@ pub struct Server {
     node: Node,
     /// The handle for inspecting the server and sending it administrative requests, such as a leadership transfer.
     pub handle: Handle,
-    _heartbeats: JoinSet<()>,
-    _gateway: Gateway,
-    _etcd: Option<etcd::EtcdGateway>,
+    _tasks: Tasks,
+    _channels: Arc<Channels>,
+    _gateway: Option<Gateway>,
+    _etcd: EtcdGateway,
+}
+
+/// The background tasks of a server, which stop when this value is dropped.
+#[derive(Default)]
+struct Tasks(JoinSet<()>);
+
+impl Tasks {
+    fn spawn(&mut self, task: impl Future<Output = ()> + Send + 'static) {
+        self.0.spawn(host::task(task));
+    }
 }
 
 impl Server {
+    /// Starts a server, recovering its state from its data directory or creating that directory.
+    ///
+    /// The server's [`node`](Self::node) ends normally if the member is removed from the cluster. It fails with an
+    /// explanation if the peers know that the directory has been wiped or replaced.
+    ///
+    /// # Errors
+    /// Fails if the settings are invalid, if the server's addresses or write-ahead log cannot be opened, or if the
+    /// server is to join a cluster that has not added it.
+    pub async fn start(settings: &Settings) -> Result<Self> {
+        Self::start_with(settings, defaults::server_constants(&settings.consensus, settings.storage.history)).await
+    }
+
     /// Returns the `Node` that executes this server's Raft code. The caller can use it to wait until the server stops
     /// or fails.
     pub fn node(&mut self) -> &mut Node {
         &mut self.node
     }
+
+    async fn start_with(all: &Settings, constants: Constants) -> Result<Self> {
+        let (settings, constants) = (&all.consensus, Arc::new(constants));
+        constants.check_production()?;
+        check_timeouts(settings)?;
+        let data = DataDirectory::open(settings, &constants)?;
+        let channels = Arc::new(Channels::new(listen(&settings.listen_peers, settings).await?));
+        let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
+        let (id, own) = identify(settings, &data, &port).await?;
+        let origin = data.origin(id, settings, &constants)?;
+
+        let (stored, none) = (data.snapshot.load(), constants.no_configuration()?);
+        let base = if stored.configuration == none { &origin.0.configuration } else { &stored.configuration };
+        let last = constants.newest(base, &data.log.load())?;
+        port.update(&last);
+        let is_alone = last.voters.iter().eq([&id]);
+        let timer = ElectionTimer::new(settings.heartbeat_interval, settings.election_timeout, is_alone);
+
+        let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
+        let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
+        let (inbox, send) = peers::link(&port, id, &own, &settled)?;
+        let (mark, publisher) = progress::open(&settings.data, origin.0.identity.disk, &machine, &settled)
+            .with_context(|| format!("cannot open the applied index in {}", settings.data.display()))?;
+        let (requests, queue) = input(MAX_REQUESTS);
+        let ((local, local_replies), (remote, remote_replies)) = (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
+        let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
+        let ((order, orders), (beat, heartbeat)) = (input(MAX_ORDERS), input(1));
+        let (removed, is_removed) = watch::channel(false);
+        let sessions = Arc::new(Sessions::new(constants.clone(), requests.output()));
+        let parts = HandleParts {
+            vote: data.vote.clone(),
+            log: data.log.clone(),
+            snapshot: data.snapshot.clone(),
+            configuration: configuration.clone(),
+            published: publisher.published.clone(),
+            sessions: sessions.clone(),
+            orders: order,
+            leadership: watch::Sender::default(),
+            is_removed,
+        };
+        let handle = Handle {
+            id,
+            transfer,
+            change,
+            leader: leader.clone(),
+            term: data.term.clone(),
+            machine: parts.published.machine.clone(),
+            port: Arc::new(port.clone()),
+            parts: Arc::new(parts),
+        };
+
+        let mut tasks = Tasks::default();
+        tasks.spawn(publisher.run(local_replies, sessions.clone()));
+        tasks.spawn(sessions.serve_barriers());
+        tasks.spawn(timer.clone().tick(beat.clone()));
+        tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
+        tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
+        tasks.spawn(port.clone().follow(configuration.clone()));
+        tasks.spawn(join::Lookup::for_member(&port)?.answer(configuration.clone()));
+        tasks.spawn(handle.clone().follow_leadership());
+        let client_urls = all.api.advertised_urls.clone();
+        tasks.spawn(handle.clone().publish(Details { client_urls, ..Details::initial(&own, settings) }));
+
+        let mut _gateway = None;
+        if let Some(address) = &settings.listen_clients {
+            let servers = ClientAddresses::new(id, &port.clients, address);
+            let context = GatewayContext { requests, handle: handle.clone(), secret: settings.secret.clone(), servers };
+            _gateway = Some(Gateway::open(listen(address, settings).await?, context, remote_replies));
+        }
+        let _etcd = EtcdGateway::start(all, handle.clone()).await?;
+
+        let parameters = ServerParameters {
+            inbox,
+            send,
+            requests: Requests { queue, leader: leader.clone(), founders: port.founders.clone() },
+            answer: Answers { local, remote: _gateway.is_some().then_some(remote) },
+            election: timer.clone(),
+            quorum: timer,
+            promise: Promise::new(constants.lease_reads),
+            promised: Promised::new(id),
+            heartbeat,
+            change: Orders { id, orders, wishes, port, configuration: configuration.clone() },
+            transfer: transfers,
+            crash: input(1).1,
+            loss: input(1).1,
+            origin,
+            mark,
+            fate: Fate { id, data: settings.data.clone(), is_removed: removed },
+            identity: data.identity,
+            term: data.term,
+            vote: data.vote,
+            log: data.log,
+            snapshot: data.snapshot,
+            held: data.held,
+            leader,
+            configuration,
+            settled,
+            machine,
+        };
+        let mut node = Node::new();
+        if let Some(directory) = &settings.step_log {
+            node.record(&step_log(directory, id)?);
+        }
+        node.stop_with(&data.wal);
+        node.spawn(raft::Server::new(id, &constants, parameters)?);
+        Ok(Self { node, handle, _tasks: tasks, _channels: channels, _gateway, _etcd })
+    }
+}
+
+async fn listen(address: &Address, settings: &ConsensusSettings) -> Result<Listener> {
+    address.listen().await.map_err(|error| anyhow!("{error}, see {}", settings.source))
+}
+
+fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
+    let (heartbeat, election, source) = (settings.heartbeat_interval, settings.election_timeout, &settings.source);
+    ensure!(heartbeat >= Duration::from_millis(1), "the heartbeat interval must be at least 1 ms, see {source}");
+    ensure!(
+        election <= MAX_ELECTION_TIMEOUT && election / 4 >= heartbeat,
+        "the election timeout ({election:?}) must be at least 4 times the heartbeat interval ({heartbeat:?}) and at \
+         most {MAX_ELECTION_TIMEOUT:?}, see {source}"
+    );
+    Ok(())
+}
+
+/// Returns the server's id and its own addresses.
+async fn identify(settings: &ConsensusSettings, data: &DataDirectory, port: &PeerPort) -> Result<(i64, InitialMember)> {
+    if let Some(id) = data.member(settings)? {
+        // Once a server has data, the initial cluster need not list it.
+        let unlisted = || InitialMember::new(settings.name.clone(), settings.listen_peers.clone());
+        return Ok((id, settings.own().cloned().unwrap_or_else(|_| unlisted())));
+    }
+    let own = settings.own()?.clone();
+    let id =
+        if settings.joins && own.id.is_none() { join::find_id(port, settings).await? } else { settings.id_of(&own) };
+    Ok((id, own))
 }
 
 impl Cluster {
@@ -105,8 +231,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the constants are invalid, if the cluster has no server `id`, or if the server's addresses or
-    /// write-ahead log cannot be opened. The latter happens, for example, if the server is already running or its
-    /// directory does not exist.
+    /// write-ahead log cannot be opened. The latter happens, for example, if the server is already running.
     pub async fn server(&self, id: i64) -> Result<Server> {
         self.server_in(&self.network(), id).await
     }
@@ -118,80 +243,48 @@ impl Cluster {
     /// # Errors
     /// Fails for the same reasons as [`server`](Self::server).
     pub async fn server_in(&self, network: &Network, id: i64) -> Result<Server> {
-        self.constants.check()?;
-        let ports = network.get(&id).with_context(|| format!("there is no server {id}, see {}", self.source))?;
-        let constants = Arc::new(self.constants.clone());
-        let wal = self.directory(id).join("log");
-        let config = WalConfig { schema: SCHEMA, ..WalConfig::default() };
-        let wal = Wal::open(&wal, &config).with_context(|| format!("cannot open {}", wal.display()))?;
-        crate::compat::migration::register(&wal, constants.history)?;
-        let config = MailboxConfig {
-            delivery: Delivery::Relaxed,
-            model: constants.production_identity(),
-            max_frame: MAX_MESSAGE,
-            secret: self.secret.clone(),
-            tls: self.tls.clone(),
-            ..MailboxConfig::default()
+        let settings = self.settings(network, id)?;
+        let given = &self.constants;
+        let constants = Constants {
+            pre_vote: given.pre_vote,
+            window: given.window,
+            batch: given.batch,
+            sessions: given.sessions,
+            ..defaults::server_constants(&settings.consensus, settings.storage.history)
         };
-        let peers = network.iter().map(|(id, ports)| (*id, ports.peers.advertised.clone())).collect();
-        let listener = self.listen(&ports.peers).await?;
-        let inbox = Mailboxes::builder(&config).listener(listener).local([id]).peers(&peers).open()?;
-        let (leader, term) = (Shared::new(NOBODY), Durable::new(&wal, "term", 0)?);
-        let (log, snapshot) =
-            (DurableLog::new(&wal, "log")?, Durable::new(&wal, "snapshot", constants.no_snapshot()?)?);
-        let vote = Durable::new(&wal, "vote", NOBODY)?;
-        let machine = Shared::new(constants.new_machine()?);
-        let (requests, request_queue) = input(MAX_REQUESTS);
-        let (answer, answers) = output(MAX_REPLY_BATCHES);
-        let (transfer, transfers) = input(1);
-        let (change, changes) = input(1);
-        let (beat, heartbeat) = input(1);
-        let parameters = ServerParameters {
-            send: Each(inbox.clone()),
-            inbox,
-            requests: Family::from_iter([(id, Batched::new(request_queue, MAX_REQUEST_BATCH))]),
-            answer,
-            election: Timer::random(ELECTION_TIMEOUT).running(),
-            promise: Promise::new(constants.lease_reads),
-            promised: Promised::new(id),
-            heartbeat,
-            change: changes,
-            transfer: transfers,
-            crash: input(1).1,
-            leader: leader.clone(),
-            term: term.clone(),
-            vote: vote.clone(),
-            log: log.clone(),
-            snapshot: snapshot.clone(),
-            machine: machine.clone(),
-        };
-        let mut node = Node::new();
-        if let Some(directory) = &self.step_log {
-            node.record(&step_log(directory, id)?);
-        }
-        node.stop_with(&wal);
-        node.spawn(raft::Server::new(id, &constants, parameters)?);
-        let handle = Handle { id, transfer, change, leader, term, vote, log, snapshot, machine };
-        let servers = ClientAddresses::new(network);
-        let client = Client::with_addresses(servers.names.clone(), self.secret.clone(), etcd::COMMAND_TIMEOUT);
-        let (client, sessions) = client.with_local_server(id, requests.output());
-        let service =
-            GatewayContext { requests, handle: handle.clone(), secret: self.secret.clone(), servers, sessions };
-        let _gateway = Gateway::open(self.listen(&ports.clients).await?, service, answers);
-        let etcd = match &ports.etcd {
-            Some(port) => Some(self.listen(port).await?),
-            None => None,
-        };
-        // The leader expires all etcd leases, so every server needs the expiry task, even one without an etcd listener.
-        let has_etcd = network.values().any(|ports| ports.etcd.is_some());
-        let _etcd = has_etcd.then(|| etcd::EtcdGateway::open_in(etcd, self, network, client, handle.clone()));
-        let mut _heartbeats = JoinSet::new();
-        _heartbeats.spawn(host::task(trigger_heartbeats(handle.clone(), beat)));
-        Ok(Server { node, handle, _heartbeats, _gateway, _etcd })
+        Server::start_with(&settings, constants).await
     }
 
-    async fn listen(&self, port: &Port) -> Result<Listener> {
-        port.listen.listen().await.map_err(|error| anyhow!("{error}, see {}", self.source))
+    /// Returns the settings of server `id`, with the addresses in `network`.
+    ///
+    /// # Errors
+    /// Fails if the cluster has no server `id`.
+    pub fn settings(&self, network: &Network, id: i64) -> Result<Settings> {
+        let ports = network.get(&id).with_context(|| format!("there is no server {id}, see {}", self.source))?;
+        let name = |id| format!("server-{id}");
+        let members = network.iter().map(|(id, ports)| InitialMember {
+            name: name(*id),
+            id: Some(*id),
+            peers: ports.peers.advertised.clone(),
+            clients: Some(ports.clients.advertised.clone()),
+        });
+        let mut settings = Settings::new(ConsensusSettings {
+            initial_cluster: members.collect(),
+            listen_clients: Some(ports.clients.listen.clone()),
+            secret: self.secret.clone(),
+            tls: self.tls.clone(),
+            lease_reads: self.constants.lease_reads,
+            keep: self.constants.keep,
+            step_log: self.step_log.clone(),
+            source: self.source.clone(),
+            ..ConsensusSettings::single(name(id), self.directory(id), ports.peers.listen.clone())
+        });
+        settings.storage.history = Some(self.constants.history);
+        if let Some(port) = &ports.etcd {
+            settings.api.listeners.push(ClientListener::new(port.listen.clone()));
+            settings.api.advertised_urls.push(format!("http://{}", port.advertised));
+        }
+        Ok(settings)
     }
 }
 
@@ -203,33 +296,19 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
     StepLog::create(&path).with_context(|| format!("cannot create {}", path.display()))
 }
 
-/// Triggers the leader's heartbeats.
-///
-/// Regular heartbeats go out at a fixed interval. An extra heartbeat goes out shortly after the leader applies entries,
-/// so that the followers learn the new commit index promptly. They need it because they serve reads and watches from
-/// their own state. The extra heartbeat is skipped if the log has grown meanwhile, because replication also carries the
-/// commit index.
-async fn trigger_heartbeats(server: Handle, beat: InputSender<bool>) {
-    let regular = async {
-        loop {
-            host::sleep(HEARTBEAT_INTERVAL).await;
-            // One pending heartbeat is enough, so a full queue is not an error.
-            let _ = beat.try_send(true);
+/// Triggers a heartbeat shortly after the leader has applied entries, so that the followers' watches see them promptly.
+/// The heartbeat is skipped if the log has grown meanwhile, because replication also carries the commit index.
+async fn trigger_early_heartbeats(server: Handle, beat: InputSender<bool>) {
+    let (mut leader_version, mut machine_version) = (0, 0);
+    loop {
+        while server.leader() != Some(server.id) {
+            leader_version = server.leader.changed(leader_version).await;
         }
-    };
-    let early = async {
-        let (mut leader_version, mut machine_version) = (0, 0);
-        loop {
-            while server.leader() != Some(server.id) {
-                leader_version = server.leader.changed(leader_version).await;
-            }
-            machine_version = server.machine.changed(machine_version).await;
-            let length = server.log.load().len();
-            host::sleep(EARLY_HEARTBEAT_DELAY).await;
-            if server.log.load().len() == length {
-                let _ = beat.try_send(true);
-            }
+        machine_version = server.machine.changed(machine_version).await;
+        let length = server.parts.log.load().len();
+        host::sleep(EARLY_HEARTBEAT_DELAY).await;
+        if server.parts.log.load().len() == length {
+            let _ = beat.try_send(false);
         }
-    };
-    futures_util::future::join(regular, early).await;
+    }
 }

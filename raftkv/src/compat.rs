@@ -2,7 +2,6 @@
 //!
 //! raftkv's own client protocol, the public API and old data directories use the released types.
 
-pub(crate) mod migration;
 pub(crate) mod to_current;
 pub(crate) mod to_released;
 

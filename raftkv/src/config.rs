@@ -130,12 +130,7 @@ pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
         };
         network.insert(id, ports);
     }
-    ensure!(
-        servers.len() > 1,
-        "{}: a cluster needs at least two [[server]] sections, found {}",
-        path.display(),
-        servers.len()
-    );
+    ensure!(!servers.is_empty(), "{}: a cluster needs at least one [[server]] section", path.display());
     let mut constants = constants(servers.len(), document.keep.unwrap_or(KEEP));
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;

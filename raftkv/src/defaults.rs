@@ -1,15 +1,22 @@
 //! The values of the model's constants in a deployment, shared by servers and clients.
 
-use crate::raft::Constants;
-use crate::store;
+use mpcal_runtime::Identity;
+
+use crate::raft::{Constants, MODEL_HASH};
+use crate::settings::ConsensusSettings;
+use crate::{model, store};
 
 /// The maximum number of log entries that the leader sends to a follower without an acknowledgement.
-///
-/// This many entries of the maximum size must fit into one message (`MAX_MESSAGE` in `cluster.rs`).
 const WINDOW: i64 = 256;
 /// The maximum number of Raft log entries that a server applies to its store in one atomic step. The model applies them
 /// with the operator `CarryOutAll`, which recurses once per entry, so this limit bounds the recursion depth.
 const BATCH: i64 = 32;
+/// The maximum size of the entries that the leader sends to a follower without an acknowledgement, in bytes.
+const WINDOW_BYTES: i64 = 4 << 20;
+/// The maximum size of the entries that a server applies in one step, in bytes.
+const BATCH_BYTES: i64 = 1 << 20;
+/// The maximum size of the applied entries that compaction retains, in bytes. It runs at twice this size.
+const KEEP_BYTES: i64 = 16 << 20;
 /// The default for the minimum number of past revisions that stay available to reads and watches.
 pub(crate) const HISTORY: i64 = 10_000;
 /// The number of client sessions that the servers are guaranteed to remember. A server needs a client's session to
@@ -22,12 +29,47 @@ const SESSIONS: i64 = 10_000;
 /// Some of the constants exist only to limit the state space during model checking. Their values do not affect a
 /// running server.
 #[must_use]
-pub fn constants(servers: usize, keep: i64) -> Constants {
+pub fn constants(servers: usize, keep: i64) -> model::Constants {
+    model::Constants {
+        num_servers: i64::try_from(servers).unwrap_or(i64::MAX),
+        // Clients connect dynamically, so the servers have no fixed set of them.
+        num_clients: 0,
+        pre_vote: true,
+        lease_reads: false,
+        window: WINDOW,
+        batch: BATCH,
+        keep,
+        history: HISTORY,
+        sessions: SESSIONS,
+        ..model::Constants::checked(|keys, from, to| Ok(keys.between(from, to)))
+    }
+}
+
+/// Returns the current model's constants for a client that knows `servers` servers.
+pub(crate) fn client_constants(servers: usize) -> Constants {
     let num_servers = i64::try_from(servers).unwrap_or(i64::MAX);
-    // Clients connect dynamically, so the servers have no fixed set of them.
-    let num_clients = 0;
-    let (pre_vote, lease_reads, window, batch) = (true, false, WINDOW, BATCH);
-    let (history, sessions) = (HISTORY, SESSIONS);
-    let checked = Constants::checked(store::between, store::total_size);
-    Constants { num_servers, num_clients, pre_vote, lease_reads, window, batch, keep, history, sessions, ..checked }
+    Constants { num_servers, num_clients: 0, ..Constants::checked(store::between, store::total_size) }
+}
+
+/// Returns the current model's constants for a server, whose own sessions know no other server. `history` is the
+/// configured history limit, if any.
+pub(crate) fn server_constants(settings: &ConsensusSettings, history: Option<i64>) -> Constants {
+    Constants {
+        pre_vote: true,
+        lease_reads: settings.lease_reads,
+        window: WINDOW,
+        window_bytes: WINDOW_BYTES,
+        batch: BATCH,
+        batch_bytes: BATCH_BYTES,
+        keep: settings.keep,
+        keep_bytes: KEEP_BYTES,
+        history: history.unwrap_or(HISTORY),
+        sessions: SESSIONS,
+        ..client_constants(1)
+    }
+}
+
+/// Returns the identity that servers compare when they connect: the model, and the constants on which they must agree.
+pub(crate) fn identity(constants: &Constants) -> Identity {
+    Identity::new(MODEL_HASH, &(constants.lease_reads, constants.history, constants.sessions))
 }

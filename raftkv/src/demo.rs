@@ -12,7 +12,7 @@ use anyhow::{ensure, Context, Result};
 use raftkv::client::Client;
 use raftkv::cluster::{Cluster, Handle};
 use raftkv::config;
-use raftkv::raft::Wish;
+use raftkv::model::Wish;
 use tokio::task::JoinSet;
 
 use crate::arguments;

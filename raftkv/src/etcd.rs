@@ -1,13 +1,12 @@
 //! A server for etcd's v3 gRPC API.
 //!
-//! Each write becomes a command that an in-process [`Client`] sends to the leader. Watches, range reads and reads of
+//! Each write becomes a command, which a follower forwards to the leader. Watches, range reads and reads of
 //! past revisions are served from this server's own state machine.
 
 mod compat;
 mod election;
 mod error;
 mod expiry;
-mod fnv;
 mod kv;
 mod lease;
 mod lock;
@@ -22,7 +21,6 @@ mod watch;
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Door;
 pub use self::error::EtcdError;
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
@@ -35,7 +33,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use mpcal_runtime::host::{self, Listener, Stream};
 use tokio::io::AsyncReadExt;
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
@@ -49,12 +47,13 @@ use self::api::lease_server::LeaseServer;
 use self::api::lock::lock_server::LockServer;
 use self::api::maintenance_server::MaintenanceServer;
 use self::api::watch_server::WatchServer;
-use self::api::{Member, ResponseHeader};
+use self::api::ResponseHeader;
 use self::expiry::LeaseClocks;
 use crate::client::Client;
 use crate::connections;
+pub(crate) use crate::consensus::sessions::COMMAND_TIMEOUT;
+use crate::fnv;
 use crate::handle::Handle;
-use crate::network::Network;
 use crate::settings::{ConsensusSettings, Settings};
 use crate::state::LocalStore;
 use crate::topology::Cluster;
@@ -83,9 +82,6 @@ pub mod api {
     }
 }
 
-/// The time limit for running a command on behalf of an etcd client. It also limits how long a read waits for this
-/// server's store to catch up with the leader's.
-pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent HTTP/2 streams per connection. Further requests wait.
 const MAX_REQUESTS: u32 = 4096;
 /// The maximum number of commands in flight on this server. Further commands are rejected.
@@ -108,69 +104,49 @@ pub struct EtcdGateway {
 /// The implementation of all of etcd's gRPC services.
 #[derive(Clone)]
 struct EtcdService {
-    client: Arc<Client>,
     /// The semaphore that limits this server to `MAX_COMMANDS` concurrent commands from etcd clients. A command that
     /// gets no permit is rejected.
     command_permits: Arc<Semaphore>,
     handle: Handle,
-    cluster_id: u64,
-    members: Arc<BTreeMap<i64, Member>>,
     settings: Arc<Settings>,
     state: LocalStore,
     clocks: Arc<LeaseClocks>,
-    /// A cell that is set once this server's store has caught up with the cluster after startup. Until then, the store
-    /// may be as old as the server's last snapshot.
-    caught_up: Arc<OnceCell<()>>,
 }
 
 impl EtcdGateway {
     /// Starts the lease expiry task and, if `listener` is `Some`, accepts etcd clients on it.
+    ///
+    /// The server behind `handle` runs the commands, so `client` is not used.
     pub fn open(listener: Option<Listener>, cluster: &Cluster, client: Client, handle: Handle) -> Self {
-        Self::open_in(listener, cluster, &cluster.network(), client, handle)
-    }
-
-    /// Starts the service like [`open`](Self::open), and reports the addresses in `network` as those of the members.
-    pub(crate) fn open_in(
-        listener: Option<Listener>,
-        cluster: &Cluster,
-        network: &Network,
-        client: Client,
-        handle: Handle,
-    ) -> Self {
-        let peers = network
-            .get(&handle.id)
-            .map_or(std::net::SocketAddr::from(([0; 4], 0)).into(), |ports| ports.peers.listen.clone());
+        drop(client);
+        let peers = cluster.servers.get(&handle.id).map_or(([0; 4], 0).into(), |(peers, _)| *peers).into();
         let consensus = ConsensusSettings::single(format!("server-{}", handle.id), cluster.directory(handle.id), peers);
-        Self::spawn(listener.into_iter().collect(), &Settings::new(consensus), network, client, handle)
+        Self::spawn(listener.into_iter().collect(), &Settings::new(consensus), handle)
     }
 
     /// Starts the background tasks, and accepts etcd clients on the listeners in `settings`.
     ///
     /// # Errors
     /// Fails if an address cannot be bound.
-    pub async fn start(settings: &Settings, client: Client, handle: Handle) -> Result<Self> {
+    pub async fn start(settings: &Settings, handle: Handle) -> Result<Self> {
         let mut listeners = Vec::new();
         for listener in &settings.api.listeners {
             let bound = listener.address.listen().await;
             listeners.push(bound.map_err(|error| anyhow!("{error}, see {}", settings.consensus.source))?);
         }
-        Ok(Self::spawn(listeners, settings, &Network::new(), client, handle))
+        Ok(Self::spawn(listeners, settings, handle))
     }
 
-    fn spawn(listeners: Vec<Listener>, settings: &Settings, network: &Network, client: Client, handle: Handle) -> Self {
+    fn spawn(listeners: Vec<Listener>, settings: &Settings, handle: Handle) -> Self {
         let mut tasks = JoinSet::new();
-        let (state, follow) = LocalStore::new(handle.machine().clone());
+        let (state, follow) = LocalStore::new(handle.machine.clone());
         tasks.spawn(host::task(follow));
         let service = EtcdService {
-            client: Arc::new(client),
             command_permits: Arc::new(Semaphore::new(MAX_COMMANDS)),
-            cluster_id: members::cluster_id(network),
-            members: Arc::new(members::members(network)),
             settings: Arc::new(settings.clone()),
             handle,
             state,
             clocks: Arc::default(),
-            caught_up: Arc::default(),
         };
         tasks.spawn(host::task(expiry::run(service.clone())));
         for listener in listeners {
@@ -234,7 +210,7 @@ impl EtcdService {
     /// Returns a response header with this server's identity and term, and the given store revision.
     fn header(&self, revision: i64) -> ResponseHeader {
         ResponseHeader {
-            cluster_id: self.cluster_id,
+            cluster_id: self.handle.cluster_id(),
             member_id: self.handle.id.unsigned_abs(),
             revision,
             raft_term: self.handle.term().unsigned_abs(),

@@ -17,14 +17,13 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use crate::client;
 use crate::compat::{to_current, to_released};
 use crate::connections;
 use crate::handle::Handle;
 use crate::network::ClientAddresses;
 use crate::raft::{Machine, ReplyRecord, Request, Store};
 use crate::state;
-use crate::wire::{self, AnyRequest, AnyResponse, Reader, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
+use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
 
 /// The maximum number of client sessions that may share one connection to this server.
 const MAX_SESSIONS: usize = 1 << 16;
@@ -52,21 +51,18 @@ pub(crate) struct GatewayContext {
     pub secret: Option<Secret>,
     /// The servers' addresses, which each client receives at the end of the handshake.
     pub servers: ClientAddresses,
-    /// The queues for replies to requests that came in through etcd's API. A client inside this server's process
-    /// submits those requests, so their replies need no connection.
-    pub sessions: Arc<client::SessionRoutes>,
 }
 
 /// The routing table for replies. Maps each session id to the connection that the session last used. A connection is
 /// stored as its identifying number and its response queue.
 #[derive(Default)]
-struct ConnectionRoutes(Mutex<HashMap<i64, (u64, mpsc::Sender<AnyResponse>, bool)>>);
+struct ConnectionRoutes(Mutex<HashMap<i64, (u64, mpsc::Sender<ServerResponse>)>>);
 
 impl Gateway {
     /// Starts accepting clients on `listener`, and routes the server's `replies` to them.
     pub(crate) fn open(listener: Listener, service: GatewayContext, replies: OutputReceiver<Seq<ReplyRecord>>) -> Self {
         let (mut tasks, routes) = (JoinSet::new(), Arc::new(ConnectionRoutes::default()));
-        tasks.spawn(host::task(route_replies(replies, routes.clone(), service.sessions.clone())));
+        tasks.spawn(host::task(route_replies(replies, routes.clone())));
         let (service, numbers) = (Arc::new(service), AtomicU64::new(0));
         tasks.spawn(host::task(connections::serve(listener, move |stream| {
             let connection = ClientConnection {
@@ -82,27 +78,14 @@ impl Gateway {
 }
 
 /// Forwards each of the server's replies to the client that it is addressed to.
-///
-/// A remote client gets the reply over its connection, which is looked up in `routes`. A client inside this process
-/// gets it through its queue in `sessions`.
-async fn route_replies(
-    replies: OutputReceiver<Seq<ReplyRecord>>,
-    routes: Arc<ConnectionRoutes>,
-    sessions: Arc<client::SessionRoutes>,
-) {
+async fn route_replies(replies: OutputReceiver<Seq<ReplyRecord>>, routes: Arc<ConnectionRoutes>) {
     loop {
         let batch = replies.receive().await;
         let routes = routes.0.lock();
         for reply in batch.iter() {
-            if let Some((_, responses, is_current)) = routes.get(reply.client()) {
+            if let (Some((_, responses)), Some(reply)) = (routes.get(reply.client()), to_released::reply(reply)) {
                 // Dropping a reply when the queue is full is safe, because the client retries.
-                let response = match is_current {
-                    true => Some(AnyResponse::Current(reply.clone())),
-                    false => to_released::reply(reply).map(AnyResponse::Reply),
-                };
-                let _ = response.map(|response| responses.try_send(response));
-            } else {
-                sessions.deliver(reply.clone());
+                let _ = responses.try_send(ServerResponse::Reply(reply));
             }
         }
     }
@@ -122,7 +105,7 @@ impl Drop for ClientConnection {
     fn drop(&mut self) {
         let mut routes = self.routes.0.lock();
         for session in &self.sessions {
-            if routes.get(session).is_some_and(|(number, ..)| *number == self.number) {
+            if routes.get(session).is_some_and(|(number, _)| *number == self.number) {
                 routes.remove(session);
             }
         }
@@ -132,7 +115,7 @@ impl Drop for ClientConnection {
 impl ClientConnection {
     async fn serve(mut self, stream: Stream) -> io::Result<()> {
         let service = self.service.clone();
-        let welcome = Welcome { server: service.handle.id, servers: service.servers.sockets().await };
+        let welcome = Welcome { server: service.servers.own, servers: service.servers.sockets().await };
         let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
         let (reader, writer) = host::timeout(HANDSHAKE_TIMEOUT, handshake).await??;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
@@ -143,45 +126,42 @@ impl ClientConnection {
         }
     }
 
-    async fn read_requests(&mut self, mut reader: Reader, responses: mpsc::Sender<AnyResponse>) -> io::Result<()> {
+    async fn read_requests(&mut self, mut reader: Reader, responses: mpsc::Sender<ServerResponse>) -> io::Result<()> {
         let handle = self.service.handle.clone();
         loop {
             match reader.next().await? {
-                AnyRequest::Request(request) if !wire::is_within_action_limit(&request.command) => {
+                ClientRequest::Request(request) if !wire::is_within_action_limit(&request.command) => {
                     let why = format!("a command has more than {} actions or conditions", wire::MAX_ACTIONS);
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                 }
-                AnyRequest::Request(request) => {
+                ClientRequest::Request(request) if request.client <= 0 => {
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, "a session's id must be positive"));
+                }
+                ClientRequest::Request(request) => {
                     if !self.sessions.contains(&request.client) {
-                        self.register_session(request.client, &responses, false)?;
+                        self.register_session(request.client, &responses)?;
                     }
                     self.service.requests.send(to_current::request(&request)).await;
                 }
-                AnyRequest::Current(request) => {
-                    if !self.sessions.contains(&request.client) {
-                        self.register_session(request.client, &responses, true)?;
-                    }
-                    self.service.requests.send(request).await;
-                }
-                AnyRequest::Watch(watch) => {
-                    let news = wait_for_changes(handle.machine(), watch).await;
+                ClientRequest::Watch(watch) => {
+                    let news = wait_for_changes(&handle.machine, watch).await;
                     // Without a leader this server may be partitioned. Disconnect, so that the client fails over to
                     // another server.
-                    if matches!(&news, AnyResponse::News(news, _) if news.is_empty()) && handle.leader().is_none() {
+                    if matches!(&news, ServerResponse::News(news, _) if news.is_empty()) && handle.leader().is_none() {
                         return Err(io::ErrorKind::NotConnected.into());
                     }
                     responses.send(news).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
                 }
-                AnyRequest::Status => {
-                    let status = AnyResponse::Status(handle.status());
+                ClientRequest::Status => {
+                    let status = ServerResponse::Status(handle.status());
                     responses.send(status).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
                 }
                 // A dropped operator request is harmless: the operator repeats it until it takes effect.
-                AnyRequest::Transfer => drop(handle.transfer.try_send(true)),
-                AnyRequest::Change(wish) if self.service.servers.names.contains_key(&wish.server) => {
-                    drop(handle.change.try_send(crate::raft::Wish { server: wish.server, decides: wish.decides }));
+                ClientRequest::Transfer => drop(handle.transfer.try_send(true)),
+                ClientRequest::Change(wish) if self.service.servers.names.get(&wish.server).is_some() => {
+                    drop(handle.change.try_send(wish));
                 }
-                AnyRequest::Change(wish) => {
+                ClientRequest::Change(wish) => {
                     let why = format!("cannot change the membership of unknown server {}", wish.server);
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                 }
@@ -189,12 +169,7 @@ impl ClientConnection {
         }
     }
 
-    fn register_session(
-        &mut self,
-        session: i64,
-        responses: &mpsc::Sender<AnyResponse>,
-        is_current: bool,
-    ) -> io::Result<()> {
+    fn register_session(&mut self, session: i64, responses: &mpsc::Sender<ServerResponse>) -> io::Result<()> {
         if self.sessions.len() >= MAX_SESSIONS {
             return Err(io::Error::new(
                 io::ErrorKind::QuotaExceeded,
@@ -202,14 +177,14 @@ impl ClientConnection {
             ));
         }
         self.sessions.insert(session);
-        self.routes.0.lock().insert(session, (self.number, responses.clone(), is_current));
+        self.routes.0.lock().insert(session, (self.number, responses.clone()));
         Ok(())
     }
 }
 
 /// Serves one long poll of a watch: returns as soon as there are changes, or with no changes after
 /// `WATCH_POLL_TIMEOUT`.
-async fn wait_for_changes(machine: &Shared<Machine>, mut watch: Watch) -> AnyResponse {
+async fn wait_for_changes(machine: &Shared<Machine>, mut watch: Watch) -> ServerResponse {
     let found = async {
         let mut version = 0;
         loop {
@@ -220,22 +195,22 @@ async fn wait_for_changes(machine: &Shared<Machine>, mut watch: Watch) -> AnyRes
         }
     };
     let found = host::timeout(WATCH_POLL_TIMEOUT, found).await;
-    found.unwrap_or(AnyResponse::News(Vec::new(), watch.next))
+    found.unwrap_or(ServerResponse::News(Vec::new(), watch.next))
 }
 
 /// Builds the next response to a client's `watch` request, by searching the store's history for changes to the watched
 /// keys. Returns `None` if there is nothing to report yet.
 ///
 /// The search starts at the revision `watch.next`, and advances that field past the revisions that it has examined.
-fn scan_history(store: &Store, watch: &mut Watch) -> Option<AnyResponse> {
+fn scan_history(store: &Store, watch: &mut Watch) -> Option<ServerResponse> {
     if watch.next == 0 {
         // Send the starting revision at once, so that the client can resume from it if this server dies.
-        return Some(AnyResponse::News(Vec::new(), state::revision(store) + 1));
+        return Some(ServerResponse::News(Vec::new(), state::revision(store) + 1));
     }
     // Revision 1 is the empty store, so the first change has revision 2.
     watch.next = watch.next.max(2);
     if watch.next <= store.compacted {
-        return Some(AnyResponse::Compacted(store.compacted));
+        return Some(ServerResponse::Compacted(store.compacted));
     }
     let (mut events, mut length, range) = (Vec::new(), 0, to_current::range(&watch.from, &watch.to));
     while length < WATCH_BATCH_BYTES {
@@ -246,11 +221,11 @@ fn scan_history(store: &Store, watch: &mut Watch) -> Option<AnyResponse> {
         }
         watch.next += 1;
     }
-    (!events.is_empty()).then_some(AnyResponse::News(events, watch.next))
+    (!events.is_empty()).then_some(ServerResponse::News(events, watch.next))
 }
 
 /// Writes responses to the client, with one flush per batch of queued responses.
-async fn write_responses(mut writer: Writer, mut outgoing: mpsc::Receiver<AnyResponse>) -> io::Result<()> {
+async fn write_responses(mut writer: Writer, mut outgoing: mpsc::Receiver<ServerResponse>) -> io::Result<()> {
     while let Some(first) = outgoing.recv().await {
         writer.add(&first).await?;
         while let Ok(next) = outgoing.try_recv() {

@@ -1,15 +1,25 @@
-//! A handle to a running server: read access to its Raft state, and the inputs for operator requests.
+//! A handle to a running server: read access to its Raft state, and the ways to submit commands and operator requests.
 
-use std::collections::BTreeSet;
+mod changes;
+
+use std::sync::Arc;
 
 use mpcal_runtime::resource::{Durable, DurableLog, InputSender, Shared};
 use mpcal_runtime::value::Seq;
+use tokio::sync::watch;
 
-use crate::raft::{Entry, Machine, Snapshot, Wish, NOBODY};
+pub use self::changes::ChangeError;
+use crate::client::Error;
+use crate::compat::to_released;
+use crate::consensus::members::{self, Member};
+use crate::consensus::peers::PeerPort;
+use crate::consensus::progress::Published;
+use crate::consensus::sessions::Sessions;
+use crate::model;
+use crate::raft::{Command, Configuration, Entry, Machine, Order, Outcome, Snapshot, NOBODY};
 use crate::wire::Status;
 
-/// A cloneable handle for inspecting a running server and sending it administrative requests: leadership transfers and
-/// membership changes.
+/// A cloneable handle for inspecting a running server, and for sending it commands and administrative requests.
 #[derive(Clone)]
 pub struct Handle {
     /// The server's id.
@@ -18,13 +28,37 @@ pub struct Handle {
     pub transfer: InputSender<bool>,
     /// The channel for asking the server to add a server to the cluster or to remove one. Only a leader acts on the
     /// request.
-    pub change: InputSender<Wish>,
+    pub change: InputSender<model::Wish>,
     pub(crate) leader: Shared<i64>,
     pub(crate) term: Durable<i64>,
-    pub(crate) vote: Durable<i64>,
-    pub(crate) log: DurableLog<Entry>,
-    pub(crate) snapshot: Durable<Snapshot>,
+    /// The state machine, which is also the one in `parts.published`.
     pub(crate) machine: Shared<Machine>,
+    pub(crate) port: Arc<PeerPort>,
+    pub(crate) parts: Arc<HandleParts>,
+}
+
+/// The rarely used parts of a [`Handle`], which are shared to keep a clone cheap.
+pub(crate) struct HandleParts {
+    pub vote: Durable<i64>,
+    pub log: DurableLog<Entry>,
+    pub snapshot: Durable<Snapshot>,
+    /// The last configuration in the log, which may not be committed.
+    pub configuration: Shared<Configuration>,
+    pub published: Published,
+    pub sessions: Arc<Sessions>,
+    pub orders: InputSender<Order>,
+    pub leadership: watch::Sender<Leadership>,
+    pub is_removed: watch::Receiver<bool>,
+}
+
+/// The leader and the term that a server knows.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Leadership {
+    /// The id of the leader, or `None` if the server knows of no leader.
+    pub leader: Option<i64>,
+    /// The server's term.
+    pub term: i64,
 }
 
 impl Handle {
@@ -40,36 +74,139 @@ impl Handle {
         self.term.load()
     }
 
+    /// Returns a receiver that is notified when the leader or the term changes.
+    #[must_use]
+    pub fn leadership(&self) -> watch::Receiver<Leadership> {
+        self.parts.leadership.subscribe()
+    }
+
     /// Returns the candidate that the server voted for in its current term, if any.
     #[must_use]
     pub fn vote(&self) -> Option<i64> {
-        Some(self.vote.load()).filter(|vote| *vote != NOBODY)
+        Some(self.parts.vote.load()).filter(|vote| *vote != NOBODY)
     }
 
-    /// Returns the server's state machine, which reflects all entries applied so far.
+    /// Returns the identity of the cluster, or 0 if the server has not learned it yet.
     #[must_use]
-    pub fn machine(&self) -> &Shared<Machine> {
+    pub fn cluster_id(&self) -> u64 {
+        self.parts.published.configuration.borrow().cluster.cast_unsigned()
+    }
+
+    /// Returns the commit index that the server knew when it last applied entries.
+    #[must_use]
+    pub fn commit_index(&self) -> i64 {
+        self.parts.published.progress.borrow().commit
+    }
+
+    /// Returns the index of the last entry that the state machine reflects.
+    #[must_use]
+    pub fn applied_index(&self) -> i64 {
+        self.parts.published.progress.borrow().applied
+    }
+
+    /// Returns the members, according to the entries that the server has applied.
+    #[must_use]
+    pub fn members(&self) -> Vec<Member> {
+        members::list(&self.parts.published.configuration.borrow())
+    }
+
+    /// Returns `true` if this server was added as a learner, and has not been promoted.
+    #[must_use]
+    pub fn is_learner(&self) -> bool {
+        let configuration = self.parts.published.configuration.borrow();
+        configuration.members.get(&self.id).is_some_and(|own| !own.promotes) && !configuration.voters.contains(&self.id)
+    }
+
+    /// Runs `command` at most once, and returns its outcome after this server has applied it. A follower forwards the
+    /// command to the leader.
+    ///
+    /// # Errors
+    /// Returns [`Error::TimedOut`] after five seconds, and [`Error::Forgotten`] if the servers evicted the session
+    /// during a retry. In both cases, the command may have been applied.
+    pub async fn run(&self, command: Command) -> Result<Outcome, Error> {
+        self.parts.sessions.run(command).await
+    }
+
+    /// Waits until the state machine reflects every entry that was committed before the call. Reading it afterwards is
+    /// linearizable. Concurrent calls share one round of messages.
+    ///
+    /// # Errors
+    /// Returns [`Error::TimedOut`] if no leader with a quorum responds within five seconds.
+    pub async fn read_barrier(&self) -> Result<(), Error> {
+        self.parts.sessions.read_barrier().await
+    }
+
+    /// Waits until a restarted server has applied again what it had applied before. This needs no other server.
+    pub async fn recovered(&self) {
+        let mut progress = self.parts.published.progress.subscribe();
+        // The handle keeps the sender, so waiting cannot fail.
+        let _ = progress.wait_for(|progress| progress.recovered.is_some_and(|index| progress.applied >= index)).await;
+    }
+
+    /// Returns the server's state machine, which reflects the applied entries that depend on no pending disk write.
+    #[must_use]
+    pub fn state_machine(&self) -> &Shared<Machine> {
         &self.machine
     }
 
     /// Returns the server's snapshot and log. The two are not read atomically, and may not be durable yet.
     #[must_use]
-    pub fn log(&self) -> (Snapshot, Seq<Entry>) {
-        (self.snapshot.load(), self.log.load())
+    pub fn entries(&self) -> (Snapshot, Seq<Entry>) {
+        (self.parts.snapshot.load(), self.parts.log.load())
+    }
+
+    /// Returns [`state_machine`](Self::state_machine) with the types of [`model`].
+    ///
+    /// After the first call, the server converts its whole state machine after every change, which is slow.
+    #[must_use]
+    pub fn machine(&self) -> &Shared<model::Machine> {
+        self.parts.published.released.get_or_init(|| Shared::new(to_released::machine(&self.machine.load())))
+    }
+
+    /// Returns [`entries`](Self::entries) with the types of [`model`].
+    #[must_use]
+    pub fn log(&self) -> (model::Snapshot, Seq<model::Entry>) {
+        let (Snapshot { index, machine, from, term, configuration, .. }, log) = self.entries();
+        let mut members = configuration.voters.clone();
+        let entries = log.iter().map(|entry| {
+            entry.change.iter().for_each(|changed| members = changed.voters.clone());
+            model::Entry { term: entry.term, members: members.clone(), request: to_released::request(&entry.request) }
+        });
+        let machine = to_released::machine(&machine);
+        (model::Snapshot { index, machine, from, term, members: configuration.voters }, entries.collect())
     }
 
     /// Returns the server's status. The fields are not read atomically.
+    ///
+    /// Its members are the voters, and the servers that were added as voters and have not been started yet.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (snapshot, log) = self.log();
-        let members = log.iter().last().map_or(&snapshot.members, |entry| &entry.members);
+        let ((snapshot, log), configuration) = (self.entries(), self.parts.configuration.load());
+        let awaited = configuration.members.iter().filter(|(_, member)| member.promotes && member.disk == 0);
         Status {
             server: self.id,
             leader: self.leader(),
             term: self.term(),
             last: snapshot.from + log.len() as i64,
             snapshot: snapshot.index,
-            members: members.iter().copied().collect::<BTreeSet<_>>(),
+            members: configuration.voters.iter().copied().chain(awaited.map(|(id, _)| id)).collect(),
+        }
+    }
+
+    /// Announces each change of the leader or the term, and has the sessions resend to a new leader. Never returns.
+    pub(crate) async fn follow_leadership(self) {
+        let mut version = 0;
+        loop {
+            // Every step that changes the term also writes the leader.
+            version = self.leader.changed(version).await;
+            let now = Leadership { leader: self.leader(), term: self.term() };
+            let has_changed = self.parts.leadership.send_if_modified(|known| std::mem::replace(known, now) != now);
+            if let Some(leader) = now.leader {
+                self.parts.sessions.resend();
+                if has_changed {
+                    tracing::info!("member {leader:x} leads term {}", now.term);
+                }
+            }
         }
     }
 }

@@ -1,15 +1,16 @@
 //! The servers' addresses as the configuration gives them: names that are resolved whenever they are needed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use mpcal_runtime::host::{self, Address};
+use mpcal_runtime::resource::Peers;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::topology::Cluster;
+use crate::topology::{is_position, Cluster};
 
 /// The socket address that stands for a name that has not been resolved. No connection to it succeeds.
 pub(crate) const UNRESOLVED: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0));
@@ -64,33 +65,47 @@ impl Cluster {
     }
 }
 
-/// The servers' client addresses, with a cache of the socket addresses that the handshake tells clients.
+/// The members' client addresses, with a cache of the socket addresses that the handshake tells clients.
+///
+/// A client expects the ids 1 to n. A server whose id is not a position in a cluster file therefore presents itself as
+/// the only server.
 pub(crate) struct ClientAddresses {
-    pub names: BTreeMap<i64, Address>,
-    /// The servers that listen on an IPv4 address, and so cannot be reached at their names' IPv6 addresses.
-    ipv4_servers: BTreeSet<i64>,
+    /// The id under which clients know this server.
+    pub own: i64,
+    pub names: Peers<i64>,
+    /// `true` if this server listens on an IPv4 address. The servers are then not expected at their names' IPv6
+    /// addresses.
+    is_ipv4: bool,
     cache: Mutex<(Option<Instant>, BTreeMap<i64, SocketAddr>)>,
 }
 
 impl ClientAddresses {
-    pub(crate) fn new(network: &Network) -> Self {
-        let names: BTreeMap<_, _> = network.iter().map(|(id, ports)| (*id, ports.clients.advertised.clone())).collect();
-        let is_ipv4 = |ports: &ServerPorts| ports.clients.listen.socket_addr().is_some_and(|socket| socket.is_ipv4());
-        let ipv4_servers = network.iter().filter(|(_, ports)| is_ipv4(ports)).map(|(id, _)| *id).collect();
-        Self { cache: Mutex::new((None, unresolved(&names))), names, ipv4_servers }
+    /// Creates the cache of server `id`, which listens on `listen`.
+    pub(crate) fn new(id: i64, names: &Peers<i64>, listen: &Address) -> Self {
+        let (own, names) = match names.get(&id) {
+            Some(_) if is_position(id) => (id, names.clone()),
+            advertised => (1, Peers::from_iter([(1, advertised.unwrap_or_else(|| listen.clone()))])),
+        };
+        let is_ipv4 = listen.socket_addr().is_some_and(|socket| socket.is_ipv4());
+        Self { own, names, is_ipv4, cache: Mutex::default() }
     }
 
     /// Returns the current socket address of each server. A name that does not resolve keeps its last address.
     pub(crate) async fn sockets(&self) -> BTreeMap<i64, SocketAddr> {
         let mut cache = self.cache.lock().await;
         let (resolved_at, sockets) = &mut *cache;
-        if resolved_at.is_none_or(|at| host::now() - at >= CACHE_TIME) {
-            let queries: Vec<_> =
-                self.names.values().map(|name| host::timeout(RESOLVE_LIMIT, name.resolve())).collect();
-            for ((id, socket), found) in sockets.iter_mut().zip(join_all(queries).await) {
+        let mut names = self.names.to_map();
+        names.retain(|id, _| is_position(*id));
+        let is_complete = names.keys().all(|id| sockets.contains_key(id));
+        if !is_complete || resolved_at.is_none_or(|at| host::now() - at >= CACHE_TIME) {
+            for id in 1..=names.keys().last().copied().unwrap_or_default() {
+                sockets.entry(id).or_insert(UNRESOLVED);
+            }
+            let queries: Vec<_> = names.values().map(|name| host::timeout(RESOLVE_LIMIT, name.resolve())).collect();
+            for (id, found) in names.keys().zip(join_all(queries).await) {
                 let found = found.ok().and_then(Result::ok).unwrap_or_default();
-                let reachable = found.iter().find(|address| address.is_ipv4() || !self.ipv4_servers.contains(id));
-                *socket = reachable.or(found.first()).copied().unwrap_or(*socket);
+                let reachable = found.iter().find(|address| address.is_ipv4() || !self.is_ipv4);
+                sockets.extend(reachable.or(found.first()).map(|socket| (*id, *socket)));
             }
             *resolved_at = Some(host::now());
         }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use mpcal_runtime::resource::{Secret, Tls};
 
-use crate::raft::Constants;
+use crate::model::Constants;
 
 /// The configuration of a cluster, from which each of its servers can be started.
 pub struct Cluster {
@@ -54,4 +54,9 @@ impl Cluster {
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(self.directory(id))
     }
+}
+
+/// Returns `true` if the member id `id` is a position in a cluster file.
+pub(crate) fn is_position(id: i64) -> bool {
+    (1..=i64::from(u16::MAX)).contains(&id)
 }

@@ -31,7 +31,6 @@ use tokio_util::bytes::Bytes;
 use tokio_util::codec::{FramedRead, FramedWrite, LengthDelimitedCodec};
 
 use crate::model::{Change, Command, ReplyRecord, Request, Wish};
-use crate::raft;
 
 /// The version of this protocol.
 const VERSION: u16 = 1;
@@ -94,27 +93,6 @@ pub enum ClientRequest {
     Transfer,
     /// A request to add another server to the cluster or to remove one. Only the leader acts on it.
     Change(Wish),
-}
-
-/// A [`ClientRequest`] with one more variant, by which a server passes an etcd client's command to the leader.
-#[derive(Serialize, Deserialize)]
-pub(crate) enum AnyRequest {
-    Request(Request),
-    Watch(Watch),
-    Status,
-    Transfer,
-    Change(Wish),
-    Current(raft::Request),
-}
-
-/// A [`ServerResponse`] with one more variant, which answers [`AnyRequest::Current`].
-#[derive(Serialize, Deserialize)]
-pub(crate) enum AnyResponse {
-    Reply(ReplyRecord),
-    News(Vec<(i64, Str, Change)>, i64),
-    Compacted(i64),
-    Status(Status),
-    Current(raft::ReplyRecord),
 }
 
 /// A request for the changes to a range of keys, starting at a given revision.

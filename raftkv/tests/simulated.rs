@@ -6,6 +6,7 @@
 
 mod history;
 mod invariants;
+mod members;
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -15,14 +16,14 @@ use std::time::Duration;
 
 use anyhow::{bail, Result};
 use mpcal_check::linearizability::Operation;
-use mpcal_check::simulation::{self, Faults, Simulation, World};
+use mpcal_check::simulation::{self, Faults, Liveness, PermanentFault, Simulation, World};
 use mpcal_check::Interpreted;
-use mpcal_runtime::host;
+use mpcal_runtime::host::{self, Access};
 use parking_lot::Mutex;
 use raftkv::client::{Client, Error};
 use raftkv::cluster::Cluster;
 use raftkv::config;
-use raftkv::raft::Constants;
+use raftkv::model::Constants;
 use raftkv::store::blob;
 use raftkv::wire::ClientRequest;
 
@@ -193,7 +194,54 @@ fn the_invariants_of_the_model_hold_after_each_step() {
     println!("{checked}");
 }
 
-/// Server 3's name is missing at first. Later, servers 2 and 3 vanish, and server 3 returns at another address.
+/// Writes a key once the core has healed. The client knows all servers, because a leader outside the core may still
+/// have a quorum.
+async fn write_once_healed(world: &World, cluster: &Cluster) -> Result<()> {
+    world.healed().await;
+    Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "last").await?;
+    Ok(())
+}
+
+/// Runs `workload` on five servers with pre-votes, of which a core must make progress within ten seconds.
+fn check_liveness<F: Future<Output = Result<()>>>(
+    seeds: u64,
+    liveness: Option<Liveness>,
+    workload: fn(World, Arc<Cluster>, Arc<Mutex<Observer>>) -> F,
+) {
+    simulation::check(seeds, |mut simulation| {
+        let mut cluster = cluster(simulation.seed(), &[5], false);
+        Arc::get_mut(&mut cluster).expect("the cluster is new").constants.pre_vote = true;
+        let observer = deploy(&mut simulation, &cluster, 5, &Faults::none());
+        if let Some(liveness) = &liveness {
+            simulation.liveness(liveness.clone());
+        }
+        simulation.recovery_timeout(Duration::from_secs(10)).run(|world| workload(world, cluster, observer))
+    });
+}
+
+#[test]
+fn a_connected_majority_makes_progress_whatever_happens_to_the_rest() {
+    check_liveness(seed_count(50), Some(Liveness::majority()), |world, cluster, _| async move {
+        write_once_healed(&world, &cluster).await
+    });
+}
+
+/// The leader reaches one follower, whose vote the other two running servers need.
+#[test]
+fn a_leader_without_a_quorum_does_not_block_an_election() {
+    check_liveness(1, None, |world, cluster, observer| async move {
+        Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "first").await?;
+        let leader = observer.lock().servers.values().find_map(|server| server.leader()).expect("a put needs a leader");
+        let name = |offset: i64| format!("server {}", (leader - 1 + offset) % 5 + 1);
+        world.inject(PermanentFault::Kill(name(1)));
+        world.inject(PermanentFault::Partition(name(0), name(2)));
+        world.inject(PermanentFault::Partition(name(0), name(3)));
+        write_once_healed(&world, &cluster).await
+    });
+}
+
+/// Server 3's name is missing at first. Later, servers 2 and 3 vanish, and server 3 returns with its log at another
+/// address.
 #[test]
 fn a_server_rejoins_at_a_new_address_and_clients_follow() {
     let seconds = Duration::from_secs;
@@ -206,13 +254,21 @@ fn a_server_rejoins_at_a_new_address_and_clients_follow() {
 
     let mut simulation = Simulation::new(1);
     simulation.faults(Faults::none()).bind_name("kv1", [[10, 0, 0, 1]]).bind_name("kv2", [[10, 0, 0, 2]]);
+    let moved_log = Arc::new(Mutex::new(Vec::new()));
     for (name, id, start) in [("1", 1, 0), ("2", 2, 0), ("old 3", 3, 3), ("new 3", 3, 10)] {
-        let loaded = loaded.clone();
+        let (loaded, moved_log) = (loaded.clone(), moved_log.clone());
         simulation.node(name, move || {
-            let loaded = loaded.clone();
+            let (loaded, moved_log) = (loaded.clone(), moved_log.clone());
             async move {
+                let (disk, log) = (host::disk(), loaded.0.directory(id).join("log"));
                 host::sleep(seconds(start)).await;
-                loaded.0.server_in(&loaded.1, id).await?.node().join().await?;
+                if name == "new 3" {
+                    disk.create_directory(&loaded.0.directory(id))?;
+                    disk.open(&log, Access::Create)?.write_all(&moved_log.lock())?;
+                }
+                let lifetime = host::sleep(seconds(if name == "old 3" { 6 } else { 3600 }));
+                loaded.0.server_in(&loaded.1, id).await?.node().run_until(lifetime).await?;
+                disk.open(&log, Access::Read)?.read_to_end(&mut moved_log.lock())?;
                 anyhow::Ok(())
             }
         });

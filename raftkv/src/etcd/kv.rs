@@ -124,7 +124,7 @@ impl EtcdService {
         let store = self.readable_store(is_serializable).await?;
         let now = state::revision(&store);
         let command = transaction::command(request, usize::MAX, Some(now))?;
-        let done = defaults::constants(1, 0).run(store.clone(), &command);
+        let done = defaults::client_constants(1).run(store.clone(), &command);
         let outcome = succeeded(done.map_err(|error| Status::internal(error.to_string()))?.outcome)?;
         let response = transaction::response(request, &command, &outcome, &|range, at| self.read(&store, range, at))?;
         Ok(TxnResponse { header: Some(self.header(now)), ..response })
@@ -156,23 +156,20 @@ impl EtcdService {
 
     pub(super) async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
         let _permit = self.command_permits.try_acquire().map_err(|_| TOO_MANY_REQUESTS)?;
-        Ok(self.client.run_current(command).await?)
+        Ok(self.handle.run(command).await?)
     }
 
     /// Returns this server's store for a serializable read, which may be stale.
     ///
-    /// The first call after startup waits until the store has caught up with the cluster. Otherwise a restarted server
-    /// could return older data than it returned before the restart.
+    /// After a restart, this waits until the server has applied again what it had applied before.
     pub(super) async fn serializable_store(&self) -> Result<Store, Status> {
-        let caught_up = self.caught_up.get_or_try_init(|| async { self.linearizable_store().await.map(drop) });
-        host::timeout(COMMAND_TIMEOUT, caught_up).await.map_err(|_| TIMED_OUT)??;
+        self.handle.recovered().await;
         Ok(self.state.now())
     }
 
-    /// Returns this server's store for a linearizable read: gets the current revision from the leader, and waits until
-    /// it is applied locally.
+    /// Returns this server's store for a linearizable read, once it has applied the leader's read index.
     pub(super) async fn linearizable_store(&self) -> Result<Store, Status> {
-        let revision = self.run_command(store::empty_read()).await?.revision;
-        Ok(host::timeout(COMMAND_TIMEOUT, self.state.wait_for_revision(revision)).await.map_err(|_| TIMED_OUT)?)
+        self.handle.read_barrier().await?;
+        Ok(self.state.now())
     }
 }

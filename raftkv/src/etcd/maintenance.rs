@@ -27,9 +27,9 @@ impl maintenance_server::Maintenance for EtcdService {
             leader: status.leader.unwrap_or_default().unsigned_abs(),
             raft_index: status.last.unsigned_abs(),
             raft_term: status.term.unsigned_abs(),
-            raft_applied_index: status.last.unsigned_abs(),
+            raft_applied_index: self.handle.applied_index().unsigned_abs(),
             errors: Vec::new(),
-            is_learner: !status.members.contains(&status.server),
+            is_learner: self.handle.is_learner(),
         }))
     }
 

@@ -1,55 +1,109 @@
 //! etcd's Cluster service, and the transfer of leadership.
 
-use std::collections::BTreeMap;
-use std::hash::Hasher;
-
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use super::api::{
-    cluster_server, Member, MemberListRequest, MemberListResponse, MoveLeaderRequest, MoveLeaderResponse,
+    cluster_server, Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
+    MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse, MemberUpdateRequest,
+    MemberUpdateResponse, MoveLeaderRequest, MoveLeaderResponse, ResponseHeader,
 };
-use super::error::unsupported;
-use super::fnv::Fnv;
+use super::error::{EtcdError, TIMED_OUT};
 use super::EtcdService;
-use crate::network::{Network, ServerPorts};
+use crate::consensus::members;
+use crate::handle::ChangeError;
 use crate::state;
+
+const NOT_LEADER: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: not leader");
+
+impl From<ChangeError> for Status {
+    fn from(error: ChangeError) -> Self {
+        let precondition = |text| EtcdError(Code::FailedPrecondition, text);
+        Self::from(match error {
+            ChangeError::NotFound => EtcdError(Code::NotFound, "etcdserver: member not found"),
+            ChangeError::InvalidUrl => EtcdError(Code::InvalidArgument, "etcdserver: given member URLs are invalid"),
+            ChangeError::UrlInUse => precondition("etcdserver: Peer URLs already exists"),
+            ChangeError::NotLearner => precondition("etcdserver: can only promote a learner member"),
+            ChangeError::NotCaughtUp => {
+                precondition("etcdserver: can only promote a learner member which is in sync with leader")
+            }
+            ChangeError::TooFewVoters => {
+                precondition("etcdserver: re-configuration failed due to not enough started members")
+            }
+            ChangeError::NotVoter => precondition("etcdserver: bad leader transferee"),
+            ChangeError::TimedOut => TIMED_OUT,
+        })
+    }
+}
 
 #[tonic::async_trait]
 impl cluster_server::Cluster for EtcdService {
-    async fn member_list(&self, _: Request<MemberListRequest>) -> Result<Response<MemberListResponse>, Status> {
-        let voters = self.handle.status().members;
-        let members = voters.iter().filter_map(|id| self.members.get(id).cloned()).collect();
-        let header = Some(self.header(state::revision(&self.state.now())));
+    async fn member_add(&self, request: Request<MemberAddRequest>) -> Result<Response<MemberAddResponse>, Status> {
+        let request = request.into_inner();
+        let id = self.handle.add_member(&request.peer_ur_ls, request.is_learner).await?.cast_unsigned();
+        let (header, members) = self.member_listing();
+        let member = members.iter().find(|member| member.id == id).cloned();
+        Ok(Response::new(MemberAddResponse { header, member, members }))
+    }
+
+    async fn member_remove(
+        &self,
+        request: Request<MemberRemoveRequest>,
+    ) -> Result<Response<MemberRemoveResponse>, Status> {
+        let id = request.into_inner().id;
+        self.handle.remove_member(id.cast_signed()).await?;
+        let (header, mut members) = self.member_listing();
+        members.retain(|member| member.id != id);
+        Ok(Response::new(MemberRemoveResponse { header, members }))
+    }
+
+    async fn member_update(
+        &self,
+        request: Request<MemberUpdateRequest>,
+    ) -> Result<Response<MemberUpdateResponse>, Status> {
+        let request = request.into_inner();
+        self.handle.update_member(request.id.cast_signed(), &request.peer_ur_ls).await?;
+        let (header, members) = self.member_listing();
+        Ok(Response::new(MemberUpdateResponse { header, members }))
+    }
+
+    async fn member_list(&self, request: Request<MemberListRequest>) -> Result<Response<MemberListResponse>, Status> {
+        if request.into_inner().linearizable {
+            self.handle.read_barrier().await?;
+        }
+        self.handle.recovered().await;
+        let (header, members) = self.member_listing();
         Ok(Response::new(MemberListResponse { header, members }))
+    }
+
+    async fn member_promote(
+        &self,
+        request: Request<MemberPromoteRequest>,
+    ) -> Result<Response<MemberPromoteResponse>, Status> {
+        self.handle.promote_member(request.into_inner().id.cast_signed()).await?;
+        let (header, members) = self.member_listing();
+        Ok(Response::new(MemberPromoteResponse { header, members }))
     }
 }
 
 impl EtcdService {
-    /// Handles `Maintenance.MoveLeader`.
-    pub(super) async fn handle_move_leader(&self, _: MoveLeaderRequest) -> Result<MoveLeaderResponse, Status> {
-        Err(unsupported("MoveLeader"))
+    /// Handles `Maintenance.MoveLeader`, which only the leader accepts.
+    pub(super) async fn handle_move_leader(&self, request: MoveLeaderRequest) -> Result<MoveLeaderResponse, Status> {
+        if self.handle.leader() != Some(self.handle.id) {
+            return Err(NOT_LEADER.into());
+        }
+        self.handle.move_leader(request.target_id.cast_signed()).await?;
+        Ok(MoveLeaderResponse { header: self.member_listing().0 })
     }
-}
 
-/// Returns every configured server as an etcd `Member`, by server id.
-pub(super) fn members(network: &Network) -> BTreeMap<i64, Member> {
-    let member = |(id, ports): (&i64, &ServerPorts)| {
-        let clients = ports.etcd.as_ref().map(|port| format!("http://{}", port.advertised));
-        let member = Member {
-            id: id.unsigned_abs(),
-            name: format!("server-{id}"),
-            peer_ur_ls: vec![format!("tcp://{}", ports.peers.advertised)],
-            client_ur_ls: clients.into_iter().collect(),
-            is_learner: false,
+    fn member_listing(&self) -> (Option<ResponseHeader>, Vec<Member>) {
+        let convert = |members::Member { id, name, peer_urls, client_urls, is_learner }| Member {
+            id: id.cast_unsigned(),
+            name,
+            peer_ur_ls: peer_urls,
+            client_ur_ls: client_urls,
+            is_learner,
         };
-        (*id, member)
-    };
-    network.iter().map(member).collect()
-}
-
-/// Returns the cluster id: a hash of the peer addresses, so that all servers of a cluster compute the same id.
-pub(super) fn cluster_id(network: &Network) -> u64 {
-    let mut hasher = Fnv::default();
-    network.values().for_each(|ports| hasher.write(ports.peers.advertised.to_string().as_bytes()));
-    hasher.finish()
+        let header = self.header(state::revision(&self.state.now()));
+        (Some(header), self.handle.members().into_iter().map(convert).collect())
+    }
 }

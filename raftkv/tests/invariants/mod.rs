@@ -38,8 +38,8 @@ fn revision(store: &Store) -> i64 {
 
 impl Replica {
     fn of(server: &Handle) -> Self {
-        let (snapshot, log) = server.log();
-        Self { id: server.id, snapshot, log, store: server.machine().load().store }
+        let (snapshot, log) = server.entries();
+        Self { id: server.id, snapshot, log, store: server.state_machine().load().store }
     }
 
     /// Returns the term and index of the last entry, which voters compare in an election.

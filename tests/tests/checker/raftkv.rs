@@ -23,7 +23,7 @@ struct Fault {
     constants: &'static [(&'static str, &'static str)],
     text: &'static str,
     replacement: &'static str,
-    /// The invariant that the bug violates.
+    /// The invariant or action property that the bug violates.
     violates: &'static str,
 }
 
@@ -31,7 +31,7 @@ const FAULTS: &[Fault] = &[
     Fault {
         description: "half of the members are a quorum",
         config: "raftkv",
-        constants: &[("NumServers", "4"), ("Crashes", "0")],
+        constants: &[("NumServers", "4"), ("Founders", "4"), ("Crashes", "0")],
         text: "2 * Cardinality(servers \\cap members) > Cardinality(members)",
         replacement: "2 * Cardinality(servers \\cap members) >= Cardinality(members)",
         violates: "NothingCanBeUndone",
@@ -56,8 +56,8 @@ const FAULTS: &[Fault] = &[
         description: "a leader answers before it has written to its disk",
         config: "raftkv",
         constants: &[],
-        text: "[match EXCEPT ![self] = Last(snapshot, log)]",
-        replacement: "[match EXCEPT ![self] = Last(snapshot, all)]",
+        text: "(self :> Last(snapshot, log)) @@ match",
+        replacement: "(self :> Last(snapshot, all)) @@ match",
         violates: "NothingCanBeUndone",
     },
     Fault {
@@ -108,11 +108,67 @@ const FAULTS: &[Fault] = &[
         replacement: "skip;",
         violates: "Linearizable",
     },
+    Fault {
+        description: "a leader that nobody answers keeps leading",
+        config: "quorum",
+        constants: &[],
+        text: "if (IsQuorum(active \\cup {self}, configuration.voters))",
+        replacement: "if (TRUE)",
+        violates: "UnheardLeaderStepsDown",
+    },
+    Fault {
+        description: "the vote of a wiped member counts",
+        config: "lost-disk",
+        constants: &[],
+        text: "DiskOf(configuration, s) = disk \\/ (",
+        replacement: "DiskOf(configuration, s) # 0 \\/ (",
+        violates: "DiskLossUndoesNothing",
+    },
+    Fault {
+        description: "a member that no leader has reached is taken for a wiped one",
+        config: "founding",
+        constants: &[],
+        text: "envelope.yourDisk # 0 /\\ ",
+        replacement: "",
+        violates: "HaltsAreJustified",
+    },
+    Fault {
+        description: "an old copy of a disk catches up unnoticed",
+        config: "old-copy",
+        constants: &[],
+        text: "envelope.yourIndex > Last(snapshot, log)",
+        replacement: "FALSE",
+        violates: "LossIsNotHidden",
+    },
+    Fault {
+        description: "a follower answers a read before it has applied the read index",
+        config: "forwarding",
+        constants: &[],
+        text: "[round |-> 0, from |-> m.index,",
+        replacement: "[round |-> 0, from |-> 0,",
+        violates: "Linearizable",
+    },
+    Fault {
+        description: "the leader answers the clients of a follower",
+        config: "forwarding",
+        constants: &[],
+        text: "entry.origin = self",
+        replacement: "entry.origin # Nobody",
+        violates: "AnswersFollowApplying",
+    },
+    Fault {
+        description: "the window is bounded only in entries",
+        config: "bytes",
+        constants: &[],
+        text: "Last(snapshot, all), Window, WindowBytes)]",
+        replacement: "Last(snapshot, all), Window, 99)]",
+        violates: "MessagesAreBounded",
+    },
 ];
 
 /// Returns `true` if TLC takes a long time to find the bug.
 fn is_long(fault: &Fault) -> bool {
-    !matches!(fault.config, "sessions" | "pre-vote")
+    !matches!(fault.config, "sessions" | "pre-vote" | "quorum" | "old-copy" | "forwarding" | "bytes" | "lost-disk")
 }
 
 fn example() -> PathBuf {
@@ -167,7 +223,9 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
         }
         translate(directory.path());
         let report = verify(directory.path());
-        assert_eq!(report["error"], format!("invariant {} is violated", fault.violates), "{}", fault.description);
+        let violation = format!(" {} is violated", fault.violates);
+        let error = report["error"].as_str().unwrap_or_default();
+        assert!(error.ends_with(&violation), "{}: {error}", fault.description);
         let Some(tools) = tools else { continue };
         if !checks_all && (is_long(fault) || !is_nightly() && fault.config != "sessions") {
             continue;
@@ -175,8 +233,7 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
         let start = Instant::now();
         let output = tools.check(directory.path(), "raftkv.tla", "run.cfg");
         let tlc_time = start.elapsed();
-        let expected = format!("Invariant {} is violated", fault.violates);
-        assert!(output.contains(&expected), "{}: TLC did not find the bug\n{output}", fault.description);
+        assert!(output.contains(&violation), "{}: TLC did not find the bug\n{output}", fault.description);
         let (our_length, tlc_length) =
             (report["behaviour"].as_array().map_or(0, Vec::len), output.matches("\nState ").count());
         println!(

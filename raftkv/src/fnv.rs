@@ -3,7 +3,7 @@
 use std::hash::Hasher;
 
 /// The 64-bit FNV-1a hash. Unlike the standard library's hasher, its algorithm does not depend on the Rust version.
-pub(super) struct Fnv(u64);
+pub(crate) struct Fnv(u64);
 
 impl Default for Fnv {
     fn default() -> Self {

@@ -1,0 +1,24 @@
+//! The resources and tasks around the model's `Server` archetype.
+//!
+//! Nothing here decides an election or a commit. These modules give the model its links, timers and disk, and give the
+//! rest of the server access to what the model has decided.
+
+pub(crate) mod data_directory;
+pub(crate) mod fate;
+pub(crate) mod join;
+pub(crate) mod members;
+mod migration;
+pub(crate) mod orders;
+pub(crate) mod pacemaker;
+pub(crate) mod peers;
+pub(crate) mod progress;
+pub(crate) mod requests;
+pub(crate) mod sessions;
+pub(crate) mod timer;
+
+use mpcal_runtime::{Error, StepResult};
+
+/// Returns the error for an access that the parameter's mapping macro forbids.
+fn forbidden<T>(access: &str) -> StepResult<T> {
+    Err(Error::Resource(format!("the model must not {access}; this is a bug in raftkv")).into())
+}

@@ -1,0 +1,137 @@
+//! A server's data directory: the model's persistent variables, and the identity that an empty directory receives.
+
+use anyhow::{anyhow, ensure, Context, Result};
+use mpcal_runtime::conformance::commit;
+use mpcal_runtime::host;
+use mpcal_runtime::resource::{Durable, DurableLog};
+use mpcal_runtime::value::Function;
+use mpcal_runtime::wal::{Wal, WalConfig};
+use mpcal_runtime::{MappingMacro, Section, StepResult};
+
+use super::{forbidden, members, migration};
+use crate::defaults;
+use crate::raft::{self, Beginning, Constants, Entry, Identity, Machine, Snapshot, Store, NOBODY};
+use crate::settings::ConsensusSettings;
+
+/// The number that raftkv stores in the header of its write-ahead log.
+const SCHEMA: u32 = 2;
+/// The size of the records that may wait to be written, in bytes.
+const MAX_WAITING: usize = 8 << 20;
+
+/// The open data directory of a server.
+pub(crate) struct DataDirectory {
+    pub wal: Wal,
+    pub identity: Durable<Identity>,
+    pub term: Durable<i64>,
+    pub vote: Durable<i64>,
+    pub log: DurableLog<Entry>,
+    pub snapshot: Durable<Snapshot>,
+    pub held: Durable<Function<i64, i64>>,
+}
+
+impl DataDirectory {
+    /// Opens the directory, after creating it or migrating the data of an earlier release.
+    pub(crate) fn open(settings: &ConsensusSettings, constants: &Constants) -> Result<Self> {
+        let (directory, path) = (&settings.data, settings.data.join("log"));
+        host::disk().create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
+        let open = || {
+            let wal =
+                Wal::open(&path, &WalConfig { schema: SCHEMA, max_waiting: MAX_WAITING, ..WalConfig::default() })?;
+            let (snapshot, log) = migration::open(&wal, settings, constants)?;
+            anyhow::Ok(Self {
+                identity: Durable::new(&wal, "identity", constants.no_identity())?,
+                term: Durable::new(&wal, "term", 0)?,
+                vote: Durable::new(&wal, "vote", NOBODY)?,
+                held: Durable::new(&wal, "held", Function::default())?,
+                log,
+                snapshot,
+                wal,
+            })
+        };
+        open().with_context(|| format!("cannot open {}", path.display()))
+    }
+
+    /// Returns `true` if the directory has been used by a release that gave it no identity.
+    fn is_released(&self) -> bool {
+        self.identity.load().disk == 0 && self.term.load() > 0
+    }
+
+    /// Returns the id of the member that the directory belongs to, or `None` if the directory is new.
+    pub(crate) fn member(&self, settings: &ConsensusSettings) -> Result<Option<i64>> {
+        let (stored, data, source) = (self.identity.load().server, settings.data.display(), &settings.source);
+        let configured = settings.own().ok().and_then(|own| own.id);
+        if self.is_released() {
+            let missing = || format!("{data} was written by an earlier release: start it once with its cluster file");
+            return configured.with_context(missing).map(Some);
+        }
+        if let Some(id) = configured.filter(|id| ![NOBODY, *id].contains(&stored)) {
+            return Err(anyhow!(
+                "{data} holds the data of member {stored}, not of server {id}: check `data` in {source}"
+            ));
+        }
+        Ok(Some(stored).filter(|stored| *stored != NOBODY))
+    }
+
+    /// Returns the identity of the directory of member `id`, and the configuration to begin with if it has none.
+    pub(crate) fn origin(&self, id: i64, settings: &ConsensusSettings, constants: &Constants) -> Result<Origin> {
+        let (identity, none) = (self.identity.load(), constants.no_configuration()?);
+        if identity.disk != 0 {
+            return Ok(Origin(Beginning { identity, configuration: none }));
+        }
+        if self.is_released() {
+            return Ok(Origin(migration::beginning(id, settings)));
+        }
+        let identity = Identity { server: id, disk: members::random_id()?, cluster: members::random_id()? };
+        let configuration = if settings.joins { none } else { settings.initial_configuration()? };
+        Ok(Origin(Beginning { identity, configuration }))
+    }
+}
+
+/// The identity and the initial configuration that the model takes if its disk has no identity.
+pub(crate) struct Origin(pub Beginning);
+
+impl raft::Origin for Origin {}
+
+impl MappingMacro for Origin {
+    type Index = ();
+    type Read = Beginning;
+    type Write = Beginning;
+
+    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Beginning> {
+        Ok(self.0.clone())
+    }
+
+    fn write(&mut self, _: &mut Section, (): &(), _: Beginning) -> StepResult<()> {
+        forbidden("write its origin")
+    }
+}
+
+/// Creates the data directory of one member of a new cluster, which starts with the contents of `store`.
+///
+/// Call this for each member in `settings.initial_cluster`, with the same store. The cluster's identity is derived from
+/// the token and the members' names, so the token must differ for different stores.
+///
+/// # Errors
+/// Fails if the directory already holds a server's data or cannot be written, or if the settings are invalid.
+pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -> Result<()> {
+    let (constants, server) = (defaults::server_constants(settings, None), settings.id_of(settings.own()?));
+    let mut configuration = settings.initial_configuration()?;
+    let mut names: Vec<_> = settings.initial_cluster.iter().map(|member| member.name.as_str()).collect();
+    names.sort_unstable();
+    configuration.cluster = members::derived_id(["cluster", &settings.token].into_iter().chain(names));
+    let identity = Identity { server, disk: members::random_id()?, cluster: configuration.cluster };
+    // The store counts as the effect of a first entry, so that a member without it receives a snapshot.
+    let machine = Machine { store, ..constants.new_machine()? };
+    let snapshot = Snapshot { index: 1, machine, from: 1, term: 1, end: 0, configuration };
+
+    let mut directory = DataDirectory::open(settings, &constants)?;
+    let is_empty = directory.identity.load().disk == 0 && !directory.is_released();
+    ensure!(is_empty, "{} already holds a server's data: choose another directory", settings.data.display());
+    let written = commit(|section| {
+        directory.identity.write(section, &(), identity.clone())?;
+        directory.term.write(section, &(), 1)?;
+        directory.snapshot.write(section, &(), snapshot.clone())
+    });
+    written.await.map_err(|error| anyhow!("cannot write to {}: {error:?}", settings.data.display()))?;
+    Ok(directory.wal.close().await?)
+}

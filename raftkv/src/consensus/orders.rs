@@ -1,0 +1,59 @@
+//! The queue of operators' requests to change the membership or the leader.
+
+use mpcal_runtime::resource::{Input, Shared};
+use mpcal_runtime::{Abort, MappingMacro, Section, StepResult};
+
+use super::forbidden;
+use super::members::Details;
+use super::peers::PeerPort;
+use crate::model::Wish;
+use crate::raft::{self, Configuration, Order, ADD_VOTER, PROMOTE, REMOVE};
+
+/// The requests of etcd's API, merged with those of raftkv's own protocol, which name a server only by its id.
+pub(crate) struct Orders {
+    pub id: i64,
+    pub orders: Input<Order>,
+    pub wishes: Input<Wish>,
+    pub port: PeerPort,
+    pub configuration: Shared<Configuration>,
+}
+
+impl Orders {
+    fn order(&self, Wish { server, decides }: Wish, configuration: &Configuration) -> Order {
+        let order =
+            |operation, server, details: Details| Order { operation, server, details: details.encode(), base: 0 };
+        match (decides, configuration.members.get(&server), self.port.peers.get(&server)) {
+            (false, _, _) if server != self.id => order(REMOVE, server, Details::default()),
+            (true, Some(_), _) => order(PROMOTE, server, Details::default()),
+            (true, None, Some(peers)) => {
+                let clients = self.port.clients.get(&server).map(|address| address.to_string()).unwrap_or_default();
+                let details = Details { peer_urls: vec![format!("tcp://{peers}")], clients, ..Details::default() };
+                order(ADD_VOTER, server, details)
+            }
+            // This protocol cannot remove the leader or add an unknown server. Promoting the leader changes nothing.
+            (false, _, _) | (true, None, None) => order(PROMOTE, self.id, Details::default()),
+        }
+    }
+}
+
+impl raft::Wanted for Orders {}
+
+impl MappingMacro for Orders {
+    type Index = ();
+    type Read = Order;
+    type Write = Order;
+
+    fn read(&mut self, section: &mut Section, (): &()) -> StepResult<Order> {
+        match self.orders.read(section, &()) {
+            Err(Abort::Retry) => {
+                let wish = self.wishes.read(section, &())?;
+                Ok(self.order(wish, self.configuration.get(section)))
+            }
+            other => other,
+        }
+    }
+
+    fn write(&mut self, _: &mut Section, (): &(), _: Order) -> StepResult<()> {
+        forbidden("give orders")
+    }
+}

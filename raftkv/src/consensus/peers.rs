@@ -1,0 +1,209 @@
+//! The peer port: the link between the Raft servers, and the address books that follow the membership.
+//!
+//! A member's address comes from the first of these that has one: an operator's update, this server's cluster file, the
+//! replicated configuration, and the member's own messages. The last lets a server answer a leader that joined after
+//! the configuration that the server knows.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use anyhow::Result;
+use mpcal_runtime::host::{self, Address, Channels};
+use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Peers, Shared};
+use mpcal_runtime::value::{Function, Str};
+use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
+use tokio::time::Instant;
+
+use super::forbidden;
+use super::members::Details;
+use crate::raft::{self, Configuration, Envelope, Message};
+use crate::settings::{ConsensusSettings, InitialMember};
+use crate::topology;
+
+/// The size of the messages that may wait for one peer, in bytes. Further messages are dropped.
+const MAX_QUEUED_BYTES: usize = 32 << 20;
+/// The shortest interval between two warnings about servers of another cluster.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The port on which a server talks to its peers, with what a link on one of its channels needs.
+#[derive(Clone)]
+pub(crate) struct PeerPort {
+    /// The port itself, which the server owns, so that a `Handle` does not keep it open.
+    channels: Weak<Channels>,
+    /// The peer address of each member.
+    pub peers: Peers<i64>,
+    /// The address of raftkv's own protocol on each member that offers it.
+    pub clients: Peers<i64>,
+    pub config: MailboxConfig,
+    /// The members in this server's cluster file. It is empty if the server was configured with flags.
+    pub file: Arc<BTreeMap<i64, InitialMember>>,
+    /// The greatest id among the founding members that a client of raftkv's own protocol can be redirected to.
+    pub founders: Arc<AtomicI64>,
+}
+
+impl PeerPort {
+    /// Describes the port `channels`, for peers that run the model `model`.
+    pub(crate) fn new(settings: &ConsensusSettings, channels: &Arc<Channels>, model: Identity) -> Self {
+        let (secret, tls) = (settings.secret.clone(), settings.tls.clone());
+        let config = MailboxConfig { delivery: Delivery::Relaxed, model, secret, tls, ..MailboxConfig::default() };
+        let listed = settings.initial_cluster.iter().filter_map(|member| Some((member.id?, member.clone())));
+        let file: BTreeMap<_, _> = listed.collect();
+        let peers = file.iter().map(|(id, member)| (*id, member.peers.clone())).collect();
+        let clients = file.iter().filter_map(|(id, member)| Some((*id, member.clients.clone()?))).collect();
+        let channels = Arc::downgrade(channels);
+        Self { channels, peers, clients, config, file: Arc::new(file), founders: Arc::default() }
+    }
+
+    /// Returns the port, for opening a link on one of its channels. Fails if the server has stopped.
+    pub(crate) fn channels(&self) -> io::Result<Channels> {
+        self.channels.upgrade().as_deref().cloned().ok_or_else(|| io::Error::other("the server has stopped"))
+    }
+
+    /// Enters the addresses of the members of `configuration`. A removed member keeps its entry until another member
+    /// takes its address, so that it can be told about its removal.
+    pub(crate) fn update(&self, configuration: &Configuration) {
+        let mut founders = 0;
+        for (id, member) in configuration.members.iter() {
+            let (details, listed) = (Details::of(member), self.file.get(&id));
+            let in_file = listed.filter(|_| !details.is_updated).map(|listed| listed.peers.clone());
+            if let Some(address) = in_file.or(details.peers()).filter(|new| self.peers.get(&id).as_ref() != Some(new)) {
+                for (other, _) in self.peers.to_map().into_iter().filter(|(_, old)| *old == address) {
+                    self.peers.remove(&other);
+                }
+                self.peers.insert(id, address);
+            }
+            if let (None, Ok(address)) = (listed, details.clients.parse()) {
+                self.clients.insert(id, address);
+            }
+            if details.is_founder && topology::is_position(id) {
+                founders = id;
+            }
+        }
+        self.founders.store(founders, Ordering::Relaxed);
+    }
+
+    /// Keeps the address books up to date. Never returns.
+    pub(crate) async fn follow(self, configuration: Shared<Configuration>) {
+        let (mut version, mut known) = (0, None);
+        loop {
+            version = configuration.changed(version).await;
+            let current = Some(configuration.load());
+            if current != known {
+                known = current;
+                known.iter().for_each(|configuration| self.update(configuration));
+            }
+        }
+    }
+
+    /// Enters the addresses that a server has given for itself, unless its id or its address is known already.
+    fn learn(&self, id: i64, peers: &str, clients: &str) {
+        let Ok(peers) = peers.parse::<Address>() else { return };
+        if self.peers.get(&id).is_none() && !self.peers.to_map().values().any(|known| *known == peers) {
+            self.peers.insert(id, peers);
+        }
+        if let (None, Ok(clients)) = (self.clients.get(&id), clients.parse()) {
+            self.clients.insert(id, clients);
+        }
+    }
+}
+
+/// A message with its sender's addresses for peers and for clients.
+type Packet = (Str, Str, Envelope);
+
+/// The receiving end of the link between the servers. Each sender's messages arrive in order, except that later
+/// messages overtake a snapshot.
+pub(crate) struct Inbox {
+    mailboxes: Mailboxes<i64, Packet>,
+    port: PeerPort,
+    settled: Shared<Configuration>,
+    warned: Option<Instant>,
+}
+
+/// The sending end of the link between the servers. Messages to an unreachable or unknown server are dropped.
+pub(crate) struct Outbox {
+    mailboxes: Mailboxes<i64, Packet>,
+    peers: Peers<i64>,
+    addresses: (Str, Str),
+}
+
+/// Opens the link of server `id`, whose own addresses are in `own`.
+pub(crate) fn link(
+    port: &PeerPort,
+    id: i64,
+    own: &InitialMember,
+    settled: &Shared<Configuration>,
+) -> Result<(Inbox, Outbox)> {
+    let mailboxes = Mailboxes::builder(&port.config)
+        .channel(&port.channels()?, "raft")
+        .max_message(usize::MAX >> 1)
+        .bulk(|(_, _, envelope): &Packet| matches!(envelope.message, Message::InstallSnapshot { .. }))
+        .max_queued_bytes(MAX_QUEUED_BYTES)
+        .local([id])
+        .peers(&port.peers)
+        .open()?;
+    let clients = own.clients.as_ref().map(Address::to_string).unwrap_or_default();
+    let addresses = (own.peers.to_string().into(), clients.into());
+    let outbox = Outbox { mailboxes: mailboxes.clone(), peers: port.peers.clone(), addresses };
+    Ok((Inbox { mailboxes, port: port.clone(), settled: settled.clone(), warned: None }, outbox))
+}
+
+impl raft::Inbox for Inbox {}
+
+impl MappingMacro for Inbox {
+    type Index = i64;
+    type Read = Envelope;
+    type Write = Envelope;
+
+    fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
+        let (peers, clients, envelope) = self.mailboxes.read(section, id)?;
+        let (from, ours) = (*envelope.message.from(), self.settled.get(section).cluster);
+        let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);
+        if is_foreign && self.warned.is_none_or(|at| host::now() - at >= WARNING_INTERVAL) {
+            self.warned = Some(host::now());
+            let (address, theirs) = (peers.as_str(), envelope.cluster);
+            tracing::warn!(
+                "refusing the server at {address}, which belongs to cluster {theirs:x} and not to {ours:x}: check the \
+                 addresses and data directories of both servers"
+            );
+        }
+        if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none() {
+            self.port.learn(from, peers.as_str(), clients.as_str());
+        }
+        Ok(envelope)
+    }
+
+    fn write(&mut self, _: &mut Section, _: &i64, _: Envelope) -> StepResult<()> {
+        forbidden("write to its inbox")
+    }
+
+    fn class(&self) -> Durability {
+        Durability::External
+    }
+}
+
+impl raft::Post for Outbox {}
+
+impl MappingMacro for Outbox {
+    type Index = ();
+    type Read = Function<i64, Envelope>;
+    type Write = Function<i64, Envelope>;
+
+    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Self::Read> {
+        forbidden("read what it has sent")
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
+        for (to, envelope) in envelopes.iter().filter(|(to, _)| self.peers.get(to).is_some()) {
+            let (peers, clients) = self.addresses.clone();
+            self.mailboxes.write(section, &to, (peers, clients, envelope.clone()))?;
+        }
+        Ok(())
+    }
+
+    fn class(&self) -> Durability {
+        Durability::External
+    }
+}

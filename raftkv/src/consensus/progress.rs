@@ -1,0 +1,158 @@
+//! The state that a server shows to its clients, and its record of how far that state has come.
+//!
+//! The model may apply an entry before this server's copy is on disk, although the commit counted on that copy. The
+//! applied state therefore passes through an output, which holds it back like a reply. Its index is then written to the
+//! file `applied`, from which a restarted server recovers its commit index. As in etcd, that write is not flushed: it
+//! survives the death of the process, but not always a power loss.
+
+use std::io::{self, Read, Seek, Write};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use mpcal_runtime::host::{self, Access, DiskFile};
+use mpcal_runtime::resource::{output, Output, OutputReceiver, Shared};
+use mpcal_runtime::value::Seq;
+use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
+use tokio::sync::watch;
+
+use super::sessions::Sessions;
+use crate::compat::to_released;
+use crate::model;
+use crate::raft::{self, Configuration, Machine, Mark, ReplyRecord};
+
+/// The number of applied states that can wait for the disk.
+const MAX_UPDATES: usize = 1024;
+
+type Update = (Mark, Machine, Configuration);
+
+/// A server's applied index and commit index.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Progress {
+    pub applied: i64,
+    pub commit: i64,
+    /// The commit index that the server recovered when it started, once that is known.
+    pub recovered: Option<i64>,
+}
+
+/// The applied state of a server, as far as it depends only on what is on disk.
+#[derive(Clone)]
+pub(crate) struct Published {
+    pub machine: Shared<Machine>,
+    pub configuration: watch::Sender<Configuration>,
+    pub progress: watch::Sender<Progress>,
+    /// A copy of `machine` with the types of commit b166118, once a caller has asked for it.
+    pub released: Arc<OnceLock<Shared<model::Machine>>>,
+}
+
+/// The model's `mark`. A read returns the mark that the previous run left, and a write publishes the applied state.
+pub(crate) struct Marker {
+    recovered: Mark,
+    machine: Shared<Machine>,
+    settled: Shared<Configuration>,
+    updates: Output<Update>,
+}
+
+/// The task that publishes the applied state.
+pub(crate) struct Publisher {
+    pub published: Published,
+    updates: OutputReceiver<Update>,
+    file: Box<dyn DiskFile>,
+    disk: i64,
+}
+
+/// Opens the file `applied` in `directory`, whose identity is `disk`. `machine` and `settled` are the model's variables.
+pub(crate) fn open(
+    directory: &Path,
+    disk: i64,
+    machine: &Shared<Machine>,
+    settled: &Shared<Configuration>,
+) -> io::Result<(Marker, Publisher)> {
+    let (files, path) = (host::disk(), directory.join("applied"));
+    let exists = files.exists(&path)?;
+    let mut bytes = Vec::new();
+    if exists {
+        files.open(&path, Access::Read)?.read_to_end(&mut bytes)?;
+    }
+    let file = files.open(&path, if exists { Access::Write } else { Access::Create })?;
+    let word = |at: usize| Some(i64::from_le_bytes(*bytes.get(8 * at..)?.first_chunk()?));
+    let stored = word(0).zip(word(1)).filter(|(index, term)| bytes == encode(*index, *term, disk));
+    let (index, term) = stored.unwrap_or_default();
+    let published = Published {
+        machine: Shared::new(machine.load()),
+        configuration: watch::Sender::new(settled.load()),
+        progress: watch::Sender::default(),
+        released: Arc::default(),
+    };
+    let ((sender, updates), recovered) = (output(MAX_UPDATES), Mark { index, term, commit: 0 });
+    let marker = Marker { recovered, machine: machine.clone(), settled: settled.clone(), updates: sender };
+    Ok((marker, Publisher { published, updates, file, disk }))
+}
+
+/// Returns the contents of the file. The last word exposes a torn write, and a file that belongs to another log.
+fn encode(index: i64, term: i64, disk: i64) -> Vec<u8> {
+    let check = (index.wrapping_mul(0x100_0000_01b3) ^ term).wrapping_mul(0x100_0000_01b3) ^ disk;
+    [index, term, check].map(i64::to_le_bytes).concat()
+}
+
+impl raft::Marked for Marker {}
+
+impl MappingMacro for Marker {
+    type Index = ();
+    type Read = Mark;
+    type Write = Mark;
+
+    fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Mark> {
+        Ok(self.recovered.clone())
+    }
+
+    fn write(&mut self, section: &mut Section, (): &(), mark: Mark) -> StepResult<()> {
+        let update = (mark, self.machine.get(section).clone(), self.settled.get(section).clone());
+        self.updates.write(section, &(), update)
+    }
+
+    fn class(&self) -> Durability {
+        Durability::External
+    }
+}
+
+impl Publisher {
+    /// Publishes the applied state, and passes `replies` to `sessions`. A reply follows the state that it reflects, so
+    /// a client can read its own write. Never returns.
+    pub(crate) async fn run(mut self, replies: OutputReceiver<Seq<ReplyRecord>>, sessions: Arc<Sessions>) {
+        loop {
+            tokio::select! {
+                biased;
+                batch = replies.receive() => {
+                    self.publish(None);
+                    sessions.deliver(&batch);
+                }
+                update = self.updates.receive() => self.publish(Some(update)),
+            }
+        }
+    }
+
+    /// Publishes the newest among `first` and the updates that are ready.
+    fn publish(&mut self, first: Option<Update>) {
+        let mut recovered = self.published.progress.borrow().recovered;
+        let updates = first.into_iter().chain(std::iter::from_fn(|| self.updates.try_receive()));
+        let newest = updates.inspect(|(mark, ..)| _ = recovered.get_or_insert(mark.commit)).last();
+        let Some((mark, machine, configuration)) = newest else { return };
+        if Some(mark.index) > recovered {
+            let bytes = encode(mark.index, mark.term, self.disk);
+            // An older mark is still true. A disk that is failing stops the server through the log.
+            if let Err(error) = self.file.rewind().and_then(|()| self.file.write_all(&bytes)) {
+                tracing::debug!(%error, "cannot record the applied index");
+            }
+        }
+        let published = &self.published;
+        if let Some(released) = published.released.get() {
+            released.store(to_released::machine(&machine));
+        }
+        published.machine.store(machine);
+        let has_changed = published.configuration.borrow().index != configuration.index;
+        if has_changed || published.progress.borrow().recovered.is_none() {
+            published.configuration.send_replace(configuration);
+        }
+        published.progress.send_replace(Progress { applied: mark.index, commit: mark.commit, recovered });
+    }
+}
