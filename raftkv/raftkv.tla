@@ -38,8 +38,8 @@ CONSTANTS
   \* For model checking only. `Checks` bounds the leaders' quorum checks, and `Losses` the losses of a disk, which is
   \* empty afterwards if `Wipes` and otherwise an old copy. The first `Founders` servers are the initial members, and
   \* know each other's disks if `Founded`. Followers forward requests if `Forwarding`. `Operations` is the set of
-  \* operations that an operator may request.
-  Checks, Losses, Wipes, Founders, Founded, Forwarding, Operations
+  \* operations that an operator may request, and `Beats` the set of values that the mapping macro `Beat` yields.
+  Checks, Losses, Wipes, Founders, Founded, Forwarding, Operations, Beats
 
 ASSUME NumServers > 0 /\ NumClients >= 0 /\ Window > 0 /\ Batch > 0 /\ Keep >= 0 /\ Sessions >= Batch
 ASSUME WindowBytes > 0 /\ BatchBytes > 0 /\ KeepBytes >= 0
@@ -316,13 +316,13 @@ ReadFor(machine, index, request) ==
     }
   }
 
-  \* An event like those of `Sometimes` that has two forms.
-  mapping macro Either {
+  \* An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE).
+  mapping macro Beat {
     read {
       await $variable > 0;
       $variable := $variable - 1;
-      with (form \in BOOLEAN) {
-        yield form;
+      with (regular \in Beats) {
+        yield regular;
       };
     }
     write {
@@ -834,10 +834,12 @@ ReadFor(machine, index, request) ==
   }
 
   \* Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
-  \* a later entry may add it again.
+  \* a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
   macro HandleStanding(theirs) {
     if (identity.disk \in theirs.retired /\ self \notin DOMAIN theirs.members /\ theirs.index >= configuration.index) {
       Halt(Dismissed);
+    } else if (theirs.cluster # 0 /\ self \notin DOMAIN theirs.members /\ Last(snapshot, log) = 0) {
+      configuration := [configuration EXCEPT !.voters = {}];
     };
   }
 
@@ -1052,8 +1054,11 @@ ReadFor(machine, index, request) ==
         } or {
           \* Greet the other members while there is no leader.
           await leader = Nobody;
-          await heartbeat;
-          Send([s \in (DOMAIN configuration.members) \ {self} |-> [kind |-> Hello, from |-> self, term |-> 0]]);
+          with (regular = heartbeat) {
+            if (regular) {
+              Send([s \in (DOMAIN configuration.members) \ {self} |-> [kind |-> Hello, from |-> self, term |-> 0]]);
+            };
+          };
         } or {
           \* Handle all queued client requests.
           await heir = Nobody;
@@ -1261,7 +1266,7 @@ ReadFor(machine, index, request) ==
     mapping @6 via Sometimes
     mapping @7 via Promise
     mapping @8 via Promised
-    mapping @9 via Either
+    mapping @9 via Beat
     mapping @10 via Wanted
     mapping @11 via Sometimes
     mapping @12 via Sometimes
@@ -2177,13 +2182,19 @@ ReadFor(machine, index, request) ==
                         ELSE state
 
                       \* Macro HandleStanding: Halts if a peer has applied this server's removal. A server does not halt
-                      \* when it applies its own removal, because a later entry may add it again.
+                      \* when it applies its own removal, because a later entry may add it again. A new server that a
+                      \* running cluster has yet to add must not found another one.
                       HandleStanding(state, theirs) ==
                         IF /\ identity.disk \in theirs.retired
                            /\ self \notin DOMAIN theirs.members
                            /\ theirs.index >= state.configuration.index
                         THEN
                           Halt(state, Dismissed)
+                        ELSE IF /\ theirs.cluster # 0
+                                /\ self \notin DOMAIN theirs.members
+                                /\ Last(state.snapshot, state.log) = 0
+                        THEN
+                          [state EXCEPT !.configuration = [state.configuration EXCEPT !.voters = {}]]
                         ELSE state
 
                       \* Macro HandleMessage: Handles a message from a server of this cluster, whose disk is `disk`.
@@ -2467,10 +2478,10 @@ ReadFor(machine, index, request) ==
         } or {
           \* Send a heartbeat. A regular one also records how far each member's disk has come.
           await role = Leader;
-          \* Read heartbeat via Either
+          \* Read heartbeat via Beat
           await heartbeats > 0;
           heartbeats := heartbeats - 1;
-          with (regular \in BOOLEAN) {
+          with (regular \in Beats) {
             if (regular) {
               \* Macro Witness(...)
               with (known = Holdings(configuration, self :> commit @@ match, commit)) {
@@ -2522,29 +2533,31 @@ ReadFor(machine, index, request) ==
         } or {
           \* Greet the other members while there is no leader.
           await leader = Nobody;
-          \* Read heartbeat via Either
+          \* Read heartbeat via Beat
           await heartbeats > 0;
           heartbeats := heartbeats - 1;
-          with (form \in BOOLEAN) {
-            await form;
-          };
-          \* Macro Send(...)
-          with (all = [s \in DOMAIN configuration.members \ {self} |-> [kind |-> Hello, from |-> self, term |-> 0]]) {
-            \* Write send via Post
-            with (value = [s \in DOMAIN all |->
-                            [message |-> all[s], disk |-> identity.disk,
-                             cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                             yourDisk |-> DiskOf(configuration, s),
-                             yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                               IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
-                  lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
-              network := [to \in Servers |->
-                           [from \in Servers |->
-                             IF /\ to \in DOMAIN value \ lost
-                                /\ from = value[to].message.from
-                                /\ Len(network[to][from]) < Capacity
-                             THEN Append(network[to][from], value[to])
-                             ELSE network[to][from]]];
+          with (regular \in Beats) {
+            if (regular) {
+              \* Macro Send(...)
+              with (all = [s \in DOMAIN configuration.members \ {self} |->
+                            [kind |-> Hello, from |-> self, term |-> 0]]) {
+                \* Write send via Post
+                with (value = [s \in DOMAIN all |->
+                                [message |-> all[s], disk |-> identity.disk,
+                                 cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                 yourDisk |-> DiskOf(configuration, s),
+                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
+                                                   IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                      lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                  network := [to \in Servers |->
+                               [from \in Servers |->
+                                 IF /\ to \in DOMAIN value \ lost
+                                    /\ from = value[to].message.from
+                                    /\ Len(network[to][from]) < Capacity
+                                 THEN Append(network[to][from], value[to])
+                                 ELSE network[to][from]]];
+                };
+              };
             };
           };
         } or {

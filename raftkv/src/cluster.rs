@@ -103,6 +103,7 @@ impl Server {
         let (stored, none) = (data.snapshot.load(), constants.no_configuration()?);
         let base = if stored.configuration == none { &origin.0.configuration } else { &stored.configuration };
         let last = constants.newest(base, &data.log.load())?;
+        check_owner(settings, &own, last.members.get(&id))?;
         port.update(&last);
         let is_alone = last.voters.iter().eq([&id]);
         let timer = ElectionTimer::new(settings.heartbeat_interval, settings.election_timeout, is_alone);
@@ -209,6 +210,23 @@ fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
         election <= MAX_ELECTION_TIMEOUT && election / 4 >= heartbeat,
         "the election timeout ({election:?}) must be at least 4 times the heartbeat interval ({heartbeat:?}) and at \
          most {MAX_ELECTION_TIMEOUT:?}, see {source}"
+    );
+    Ok(())
+}
+
+/// Checks that the data directory, whose member has the record `stored`, is that of the server `own`. A member may change
+/// its name or its address, but not both at once.
+fn check_owner(settings: &ConsensusSettings, own: &InitialMember, stored: Option<&raft::Member>) -> Result<()> {
+    let Some(stored) = stored.map(Details::of).filter(|stored| !stored.name.is_empty()) else { return Ok(()) };
+    ensure!(
+        own.id.is_some() || stored.name == own.name || stored.peers().as_ref() == Some(&own.peers),
+        "{} holds the data of the member `{}` at {}, not of `{}` at {}: check the data directory in {}",
+        settings.data.display(),
+        stored.name,
+        stored.peer_urls.join(","),
+        own.name,
+        own.peers,
+        settings.source
     );
     Ok(())
 }

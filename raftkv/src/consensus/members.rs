@@ -109,8 +109,11 @@ pub(crate) fn derived_id<'p>(parts: impl IntoIterator<Item = &'p str>) -> i64 {
 
 impl ConsensusSettings {
     /// Returns the id of a member with which the cluster starts.
+    ///
+    /// A restore appends words to the token. They leave the ids unchanged, so that a server with a restored directory
+    /// can still reach its former peers, and learn from them that it belongs to another cluster.
     pub(crate) fn id_of(&self, member: &InitialMember) -> i64 {
-        member.id.unwrap_or_else(|| derived_id([self.token.as_str(), &member.name]))
+        member.id.unwrap_or_else(|| derived_id(self.token.split(' ').take(1).chain([member.name.as_str()])))
     }
 
     /// Returns this server's entry in `initial_cluster`.

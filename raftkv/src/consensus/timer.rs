@@ -111,7 +111,7 @@ impl MappingMacro for ElectionTimer {
 }
 
 /// Signals a heartbeat: `true` for a regular one, and `false` for an early one.
-impl raft::Either for Input<bool> {}
+impl raft::Beat for Input<bool> {}
 
 /// Signals a request to transfer leadership. The model's `crash` and `loss` are bound to inputs that stay empty,
 /// because they only describe what can happen to the process.

@@ -1,5 +1,6 @@
 //! Scenarios in which an operator starts, stops, wipes, adds and removes simulated servers.
 
+mod migration;
 mod operator;
 mod stalls;
 
@@ -10,7 +11,9 @@ use mpcal_runtime::host;
 use raftkv::cluster::{self, ChangeError};
 use raftkv::raft::Command;
 
-use self::operator::{has, peer_url, put, scenario, settings, until};
+use raftkv::model::Wish;
+
+use self::operator::{file_settings, has, peer_url, put, scenario, settings, until};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -124,7 +127,8 @@ fn a_backup_that_is_restored_on_one_server_is_refused_and_kept() {
         operator.handle(leader).run(put("old")).await?;
         let store = operator.handle(leader).state_machine().load().store;
         let restore = |node| {
-            let (store, settings) = (store.clone(), settings(node, 3, "restored").consensus);
+            let (store, mut settings) = (store.clone(), settings(node, 3, "restored").consensus);
+            settings.token += " checksum";
             operator.execute(node, async move { cluster::create_data_directory(&settings, store).await })
         };
         restore(restored).await;
@@ -203,6 +207,41 @@ fn a_cluster_grows_from_one_member_and_shrinks_to_one() {
         operator.start(2, settings(2, 2, "data")).await;
         operator.handle(2).run(put("alone")).await?;
         assert!(has(&operator.handle(2), "key"));
+        Ok(())
+    });
+}
+
+#[test]
+fn servers_that_are_new_in_a_cluster_file_wait_to_be_added() {
+    scenario(|operator| async move {
+        operator.start(1, file_settings(1, 1)).await;
+        operator.handle(1).run(put("key")).await?;
+        for node in 2..=3 {
+            operator.start(node, file_settings(node, 3)).await;
+        }
+        host::sleep(2 * SECOND).await;
+        assert_eq!(operator.handle(2).leader(), None, "the two must not found a cluster of their own");
+        for server in 2..=3 {
+            operator.handle(1).change.send(Wish { server, decides: true }).await;
+            host::sleep(SECOND).await;
+        }
+        operator.stop(1).await;
+        operator.handle(3).read_barrier().await?;
+        assert!(has(&operator.handle(3), "key"));
+        Ok(())
+    });
+}
+
+#[test]
+fn the_directory_of_another_member_is_refused() {
+    scenario(|operator| async move {
+        operator.start(1, settings(1, 1, "data")).await;
+        operator.handle(1).run(put("key")).await?;
+        let mut other = settings(2, 2, "data");
+        other.consensus.listen_peers = "10.0.0.1:2380".parse()?;
+        operator.start(1, other).await;
+        let explanation = operator.exit(1).await.expect_err("the server must not run");
+        assert!(explanation.contains("holds the data of the member `node1`"), "{explanation}");
         Ok(())
     });
 }

@@ -51,6 +51,13 @@ pub fn settings(node: usize, count: usize, data: &str) -> Settings {
     settings
 }
 
+/// Returns the settings of `node` in a cluster file with the first `count` nodes.
+pub fn file_settings(node: usize, count: usize) -> Settings {
+    let mut settings = settings(node, count, "data");
+    settings.consensus.initial_cluster.iter_mut().zip(1..).for_each(|(member, id)| member.id = Some(id));
+    settings
+}
+
 pub fn peer_url(node: usize) -> [String; 1] {
     [format!("http://10.0.0.{node}:2380")]
 }

@@ -251,8 +251,12 @@ mpcal_tests::test_with_tlc!(each_injected_raft_bug_is_found);
 
 /// These configurations are checked only with `verify`, because TLC takes too long.
 #[test]
-fn lease_and_liveness_configurations_hold() {
-    for config in sample(["leases.cfg", "lease-transfer.cfg"], 1).into_iter().chain(["liveness.cfg"]) {
+fn lease_membership_and_liveness_configurations_hold() {
+    let small =
+        ["liveness.cfg", "quorum.cfg", "single.cfg", "forwarding.cfg", "bytes.cfg", "founding.cfg", "old-copy.cfg"];
+    for config in
+        sample(["leases.cfg", "lease-transfer.cfg", "learners.cfg", "lost-disk.cfg"], 1).into_iter().chain(small)
+    {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
         let output = command.args(["verify", "--config", config, "raftkv.tla"]).current_dir(example()).output();
         let output = output.expect("the command runs");

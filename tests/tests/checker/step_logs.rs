@@ -173,7 +173,7 @@ const RUNS: &[Run] = &[
     Run {
         example: "raftkv",
         arguments: "--clients 2 --writes 15 --step-log LOGS",
-        open: &["requests", "replies"],
+        open: &["requests", "replies", "origins", "changes", "marks"],
         steps: 500,
         ..RUN
     },
