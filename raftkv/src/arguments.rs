@@ -6,11 +6,13 @@ use clap::{value_parser, Args, Parser, Subcommand};
 
 use crate::bench;
 use crate::client_arguments::Connection;
+use crate::server_arguments::Server;
 use crate::transaction::{ActionArgument, Condition};
 
 const EXAMPLES: &str = "\
 Examples:
   raftkv                                            # run a demo cluster in one process
+  raftkv server                                     # run a single server, for etcd clients on localhost:2379
   raftkv server --config cluster.toml --id 1        # run one server of a cluster
   raftkv put greeting hello --endpoints 127.0.0.1:7701
   raftkv get greeting
@@ -19,7 +21,9 @@ Examples:
 Exit codes: 0 success, 1 failure, 2 invalid arguments, 3 key not found, 4 timed out.";
 
 const SERVER: &str = "\
-Configuration file for three servers:
+Without --config, the server takes etcd's flags. Each is also a variable: --data-dir is ETCD_DATA_DIR.
+
+Cluster file for three servers:
   data = \"data\"
   [[server]]
   peers = \"127.0.0.1:7700\"
@@ -31,7 +35,10 @@ Configuration file for three servers:
   peers = \"127.0.0.1:7704\"
   clients = \"127.0.0.1:7705\"
 
-Example:
+Examples:
+  raftkv server
+  raftkv server --name a --listen-peer-urls http://127.0.0.1:2380 --listen-client-urls http://127.0.0.1:2379 \\
+    --initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:2382,c=http://127.0.0.1:2384
   raftkv server --config cluster.toml --id 1
 
 The server reports on standard error when it is ready, and shuts down cleanly on Ctrl-C or SIGTERM.";
@@ -79,7 +86,7 @@ pub(crate) struct Arguments {
 pub(crate) enum Command {
     /// Runs a demo cluster of three servers through crashes, restarts and a leadership transfer
     Demo(Demo),
-    /// Runs one server of a cluster
+    /// Runs a single server, or one server of a cluster
     #[command(after_help = SERVER)]
     Server(Server),
     /// Prints the value of a key
@@ -152,6 +159,12 @@ pub(crate) enum Command {
         #[command(flatten)]
         connection: Connection,
     },
+    /// Prints the password of the etcd user `root` in a cluster that has a secret, until authentication is enabled
+    RootPassword {
+        /// The file that contains the cluster's shared secret
+        #[arg(long, value_name = "FILE", env = "RAFTKV_SECRET_FILE")]
+        secret_file: PathBuf,
+    },
     /// Prints a shell completion script
     Completions { shell: clap_complete::Shell },
     /// Measures throughput and latency
@@ -182,23 +195,6 @@ pub(crate) struct Demo {
     pub base_port: u16,
 
     /// The directory in which the servers write step logs, for `mpcal-build trace`
-    #[arg(long, value_name = "DIRECTORY")]
-    pub step_log: Option<PathBuf>,
-}
-
-/// Options of `raftkv server`.
-#[derive(Args)]
-pub(crate) struct Server {
-    /// The cluster's configuration file
-    #[arg(long, value_name = "FILE")]
-    pub config: PathBuf,
-    /// The id of this server: its position in the configuration file, starting at 1
-    #[arg(long)]
-    pub id: i64,
-    /// The address on which to serve Prometheus metrics, for example 127.0.0.1:9400
-    #[arg(long, value_name = "HOST:PORT")]
-    pub metrics: Option<String>,
-    /// The directory in which the server writes its step log, for `mpcal-build trace`
     #[arg(long, value_name = "DIRECTORY")]
     pub step_log: Option<PathBuf>,
 }

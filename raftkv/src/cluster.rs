@@ -24,6 +24,7 @@ use crate::consensus::{join, pacemaker, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
+use crate::gateway_access::GatewayAccess;
 use crate::handle::HandleParts;
 use crate::network::{ClientAddresses, Network};
 use crate::raft::{self, Constants, ServerParameters, NOBODY};
@@ -156,7 +157,9 @@ impl Server {
         let mut _gateway = None;
         if let Some(address) = &settings.listen_clients {
             let servers = ClientAddresses::new(id, &port.clients, address);
-            let context = GatewayContext { requests, handle: handle.clone(), secret: settings.secret.clone(), servers };
+            let access = GatewayAccess::new(all, handle.clone());
+            let context =
+                GatewayContext { access, requests, handle: handle.clone(), secret: settings.secret.clone(), servers };
             _gateway = Some(Gateway::open(listen(address, settings).await?, context, remote_replies));
         }
         let _etcd = EtcdGateway::start(all, handle.clone()).await?;

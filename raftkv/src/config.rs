@@ -1,4 +1,4 @@
-//! The cluster's TOML configuration file.
+//! A server's configuration: [`Options`] as in etcd, or a cluster file in TOML.
 //!
 //! ```toml
 //! data = "data"                      # server 1 stores its data in data/server-1
@@ -6,6 +6,9 @@
 //! leases = true                      # optional: lease reads, which assume bounded clock drift
 //! keep = 50000                       # optional: applied log entries to retain, at least
 //! history = 10000                    # optional: past revisions to retain, at least
+//!
+//! [options]                          # optional: flags of `raftkv server`, without their dashes
+//! max-request-bytes = 4194304
 //!
 //! [tls]                              # optional: mutual TLS between servers
 //! authority = "authority.pem"
@@ -16,13 +19,17 @@
 //! [[server]]
 //! peers = "127.0.0.1:7700"           # server 1's address for the other servers
 //! clients = "127.0.0.1:7701"         # server 1's address for clients
-//! etcd = "127.0.0.1:2379"            # optional: server 1's address for etcd clients, without authentication
+//! etcd = "127.0.0.1:2379"            # optional: server 1's address for etcd clients
 //!
 //! [[server]]
 //! peers = "kv2.example:7700"         # a name is resolved for every connection
 //! clients = "kv2.example:7701"
 //! listen_peers = "0.0.0.0:7700"      # optional: where to listen; likewise `listen_clients` and `listen_etcd`
 //! ```
+
+mod addresses;
+mod flags;
+mod options;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -34,8 +41,11 @@ use mpcal_runtime::host::Address;
 use mpcal_runtime::resource::{Secret, Tls};
 use serde::Deserialize;
 
+use self::flags::Url;
+pub use self::options::{OptionSpec, Options};
 use crate::defaults::HISTORY;
 use crate::network::{Network, Port, ServerPorts, UNRESOLVED};
+use crate::settings::Settings;
 use crate::topology::Cluster;
 
 pub use crate::defaults::constants;
@@ -43,6 +53,8 @@ pub use crate::defaults::constants;
 /// The default for the `keep` setting of the configuration file. When a server compacts its Raft log, it retains at
 /// least this many of the entries that it has already applied.
 const KEEP: i64 = 50_000;
+/// The largest number of log entries or revisions that can be retained. Sums of such numbers do not overflow.
+const MAX_COUNT: i64 = 1_000_000_000_000;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -54,6 +66,9 @@ struct Document {
     #[serde(default)]
     leases: bool,
     tls: Option<TlsFiles>,
+    #[serde(default)]
+    options: toml::Table,
+    #[serde(default)]
     server: Vec<Entry>,
 }
 
@@ -79,7 +94,7 @@ struct Entry {
 
 /// Loads a cluster's configuration from a TOML file, and resolves every advertised address once.
 ///
-/// To run a server, use [`load_unresolved`], which keeps the names and the addresses to listen on.
+/// To run a server, use [`load_settings`], which keeps the names and the addresses to listen on.
 ///
 /// # Errors
 /// Fails if a name does not resolve, or for the same reasons as [`load_unresolved`].
@@ -103,10 +118,56 @@ pub fn load(path: &Path) -> Result<Cluster> {
 /// No name is resolved. The [`Network`] has the names, and the [`Cluster`] has `0.0.0.0:0` in their place.
 ///
 /// # Errors
-/// Fails if the file, or a file that it names, cannot be read or is invalid.
+/// Fails if the file, or a file that it names, cannot be read or is invalid. Also fails if the file has `[options]`,
+/// which only [`load_settings`] applies.
 pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
+    let document = read(path)?;
+    ensure!(
+        document.options.is_empty(),
+        "{}: a `Cluster` cannot hold the table [options]: load the file with `config::load_settings`",
+        path.display()
+    );
+    convert(document, path)
+}
+
+/// Loads the settings of server `id` from a cluster file. The given `options` take precedence over the file's table
+/// `[options]`, and receive its [notices](Options::notices).
+///
+/// # Errors
+/// Fails if the file, or a file that it names, cannot be read or is invalid, or if it has no server `id`.
+pub fn load_settings(path: &Path, id: i64, options: &mut Options) -> Result<Settings> {
+    let document = read(path)?;
+    options.check_fits_file()?;
+    options.fall_back_on(Options::from_table(&document.options, path).with_context(|| path.display().to_string())?);
+    let history = document.history;
+    let (cluster, network) = convert(document, path)?;
+    let count = network.len();
+    let ports =
+        network.get(&id).with_context(|| format!("{}: there is no server {id}, only 1 to {count}", cluster.source))?;
+    let mut settings = cluster.settings(&network, id)?;
+    settings.storage.history = history;
+    let url = |address: &Address| Url { address: address.clone(), is_secure: options.text("cert-file").is_some() };
+    let (listen, advertise): (Vec<_>, Vec<_>) =
+        ports.etcd.iter().map(|port| (url(&port.listen), url(&port.advertised))).unzip();
+    options.apply(&mut settings, &listen, &advertise).with_context(|| path.display().to_string())?;
+    Ok(settings)
+}
+
+fn read(path: &Path) -> Result<Document> {
     let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
     let document: Document = toml::from_str(&text).with_context(|| path.display().to_string())?;
+    for (key, count) in [("keep", document.keep), ("history", document.history)] {
+        let count = count.unwrap_or_default();
+        ensure!(
+            (0..=MAX_COUNT).contains(&count),
+            "{}: `{key}` is {count}, but must be from 0 to {MAX_COUNT}",
+            path.display()
+        );
+    }
+    Ok(document)
+}
+
+fn convert(document: Document, path: &Path) -> Result<(Cluster, Network)> {
     let directory = path.parent().unwrap_or(Path::new(""));
     let secret = document.secret_file.map(|file| secret(&directory.join(file))).transpose()?;
     let tls = document.tls.map(|TlsFiles { authority, certificate, key, name }| {
@@ -131,6 +192,7 @@ pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
         network.insert(id, ports);
     }
     ensure!(!servers.is_empty(), "{}: a cluster needs at least one [[server]] section", path.display());
+    addresses::check(&network).with_context(|| path.display().to_string())?;
     let mut constants = constants(servers.len(), document.keep.unwrap_or(KEEP));
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;

@@ -9,41 +9,75 @@ use mpcal_runtime::host::{self, Listener, Stream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// The maximum number of open connections per listener. Further clients wait in the listen backlog.
-const MAX_CONNECTIONS: usize = 1024;
+/// The number of connections beyond the limit that are told why they are refused. Further ones are closed at once.
+const MAX_REFUSALS: usize = 32;
+/// The time for which a refused connection stays open to receive its error.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The shortest interval between two warnings about the limit.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// The delay after a failed `accept` before the next attempt.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
+/// A limit on open connections. Clones share the count.
+#[derive(Clone)]
+pub(crate) struct ConnectionLimit {
+    maximum: usize,
+    permits: Arc<Semaphore>,
+}
+
+impl ConnectionLimit {
+    pub(crate) fn new(maximum: usize) -> Self {
+        let maximum = maximum.min(Semaphore::MAX_PERMITS);
+        Self { maximum, permits: Arc::new(Semaphore::new(maximum)) }
+    }
+
+    /// Returns the number of open connections.
+    pub(crate) fn open_count(&self) -> usize {
+        self.maximum - self.permits.available_permits()
+    }
+}
+
 /// Accepts connections forever, and runs `serve` for each in its own task.
-pub(crate) async fn serve<E, F>(listener: Listener, serve: impl Fn(Stream) -> F)
+///
+/// For a connection beyond the limit, `serve` also gets the error that it must report to the client.
+pub(crate) async fn serve<E, F>(listener: Listener, limit: ConnectionLimit, serve: impl Fn(Stream, Option<String>) -> F)
 where
-    E: Display,
+    E: Display + 'static,
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
-    let (mut connections, permits) = (JoinSet::new(), Arc::new(Semaphore::new(MAX_CONNECTIONS)));
+    let (mut connections, refusals, mut warned_at) = (JoinSet::new(), Arc::new(Semaphore::new(MAX_REFUSALS)), None);
     loop {
-        if permits.available_permits() == 0 {
-            tracing::warn!(
-                most = MAX_CONNECTIONS,
-                "connection limit reached; new clients wait until a connection closes"
-            );
-        }
-        let Ok(permit) = permits.clone().acquire_owned().await else { return };
-        while connections.try_join_next().is_some() {}
-        match listener.accept().await {
-            Ok((stream, from)) => {
-                let served = serve(stream);
-                connections.spawn(host::task(async move {
-                    let _permit = permit;
-                    if let Err(error) = served.await {
-                        tracing::debug!(%from, %error, "client connection closed with an error");
-                    }
-                }));
-            }
+        let (stream, from) = match listener.accept().await {
+            Ok(accepted) => accepted,
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a client connection; retrying");
                 host::sleep(ACCEPT_RETRY_DELAY).await;
+                continue;
             }
+        };
+        while connections.try_join_next().is_some() {}
+        if let Ok(permit) = limit.permits.clone().try_acquire_owned() {
+            let served = serve(stream, None);
+            connections.spawn(host::task(async move {
+                let _permit = permit;
+                if let Err(error) = served.await {
+                    tracing::debug!(%from, %error, "client connection closed with an error");
+                }
+            }));
+            continue;
+        }
+        let refusal =
+            format!("the server has reached its limit of {} connections, see --max-connections", limit.maximum);
+        if warned_at.is_none_or(|at| host::now() - at >= WARNING_INTERVAL) {
+            warned_at = Some(host::now());
+            tracing::warn!(%from, "refusing clients: {refusal}");
+        }
+        if let Ok(permit) = refusals.clone().try_acquire_owned() {
+            let refused = host::timeout(REFUSAL_TIMEOUT, serve(stream, Some(refusal)));
+            connections.spawn(host::task(async move {
+                let _permit = permit;
+                let _ = refused.await;
+            }));
         }
     }
 }

@@ -18,7 +18,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::compat::{to_current, to_released};
-use crate::connections;
+use crate::connections::{self, ConnectionLimit};
+use crate::gateway_access::GatewayAccess;
 use crate::handle::Handle;
 use crate::network::ClientAddresses;
 use crate::raft::{Machine, ReplyRecord, Request, Store};
@@ -51,6 +52,8 @@ pub(crate) struct GatewayContext {
     pub secret: Option<Secret>,
     /// The servers' addresses, which each client receives at the end of the handshake.
     pub servers: ClientAddresses,
+    /// The limit on connections, and the check that the protocol is open.
+    pub access: GatewayAccess,
 }
 
 /// The routing table for replies. Maps each session id to the connection that the session last used. A connection is
@@ -64,14 +67,15 @@ impl Gateway {
         let (mut tasks, routes) = (JoinSet::new(), Arc::new(ConnectionRoutes::default()));
         tasks.spawn(host::task(route_replies(replies, routes.clone())));
         let (service, numbers) = (Arc::new(service), AtomicU64::new(0));
-        tasks.spawn(host::task(connections::serve(listener, move |stream| {
+        let limit = ConnectionLimit::new(service.access.max_connections());
+        tasks.spawn(host::task(connections::serve(listener, limit, move |stream, refusal| {
             let connection = ClientConnection {
                 number: numbers.fetch_add(1, Ordering::Relaxed),
                 service: service.clone(),
                 routes: routes.clone(),
                 sessions: HashSet::new(),
             };
-            connection.serve(stream)
+            connection.serve(stream, refusal)
         })));
         Self { _tasks: tasks }
     }
@@ -113,15 +117,19 @@ impl Drop for ClientConnection {
 }
 
 impl ClientConnection {
-    async fn serve(mut self, stream: Stream) -> io::Result<()> {
+    async fn serve(mut self, stream: Stream, refusal: Option<String>) -> io::Result<()> {
         let service = self.service.clone();
+        service.handle.recovered().await;
+        if let Some(why) = refusal.or_else(|| service.access.check().err().map(|error| error.to_string())) {
+            return host::timeout(HANDSHAKE_TIMEOUT, wire::refuse(stream, service.secret.is_some(), &why)).await?;
+        }
         let welcome = Welcome { server: service.servers.own, servers: service.servers.sockets().await };
         let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
         let (reader, writer) = host::timeout(HANDSHAKE_TIMEOUT, handshake).await??;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             biased;
-            written = write_responses(writer, outgoing) => written,
+            written = write_responses(writer, outgoing, &service.access) => written,
             result = self.read_requests(reader, responses) => result,
         }
     }
@@ -129,7 +137,9 @@ impl ClientConnection {
     async fn read_requests(&mut self, mut reader: Reader, responses: mpsc::Sender<ServerResponse>) -> io::Result<()> {
         let handle = self.service.handle.clone();
         loop {
-            match reader.next().await? {
+            let request = reader.next().await?;
+            self.service.access.check()?;
+            match request {
                 ClientRequest::Request(request) if !wire::is_within_action_limit(&request.command) => {
                     let why = format!("a command has more than {} actions or conditions", wire::MAX_ACTIONS);
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
@@ -225,8 +235,13 @@ fn scan_history(store: &Store, watch: &mut Watch) -> Option<ServerResponse> {
 }
 
 /// Writes responses to the client, with one flush per batch of queued responses.
-async fn write_responses(mut writer: Writer, mut outgoing: mpsc::Receiver<ServerResponse>) -> io::Result<()> {
+async fn write_responses(
+    mut writer: Writer,
+    mut outgoing: mpsc::Receiver<ServerResponse>,
+    access: &GatewayAccess,
+) -> io::Result<()> {
     while let Some(first) = outgoing.recv().await {
+        access.check()?;
         writer.add(&first).await?;
         while let Ok(next) = outgoing.try_recv() {
             writer.add(&next).await?;

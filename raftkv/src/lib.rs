@@ -16,6 +16,7 @@ mod defaults;
 pub mod etcd;
 mod fnv;
 mod gateway;
+mod gateway_access;
 mod handle;
 pub mod network;
 mod read_lease;

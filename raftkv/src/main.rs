@@ -20,10 +20,12 @@ mod client_arguments;
 mod command;
 mod demo;
 mod serve;
+mod server_arguments;
 mod transaction;
 
+use std::io::{self, Write};
 use std::process::ExitCode;
-use std::{io, thread};
+use std::{env, thread};
 
 use anyhow::Result;
 use clap::{CommandFactory, Parser};
@@ -45,7 +47,18 @@ const NO_SUCH_KEY: u8 = 3;
 const TIMED_OUT: u8 = 4;
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let words = server_arguments::command_line();
+    if server_arguments::is_called_etcd() && words.iter().any(|word| word == "--version" || word == "-version") {
+        say!("etcd Version: {}\nraftkv Version: {}", raftkv::etcd::VERSION, env!("CARGO_PKG_VERSION"));
+        return ExitCode::SUCCESS;
+    }
+    let arguments = Arguments::parse_from(words);
+    if let Some(Command::Server(server)) = &arguments.command {
+        // An error in the options is reported when the server starts. No other thread exists yet.
+        if let Some(level) = server.options().ok().as_ref().and_then(|options| options.text("log-level")) {
+            env::set_var("RUST_LOG", level);
+        }
+    }
     mpcal_runtime::logging::init();
     match runtime().map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
         Ok(code) => code,
@@ -85,6 +98,9 @@ async fn run(arguments: Arguments) -> Result<ExitCode> {
         Command::Status { connection } => command::status(&connection).await?,
         Command::Members { add, remove, connection } => command::members(&connection, add, remove).await?,
         Command::Transfer { connection } => command::transfer(&connection).await?,
+        Command::RootPassword { secret_file } => {
+            say!("{}", raftkv::etcd::bootstrap_password(&raftkv::config::secret(&secret_file)?));
+        }
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Arguments::command(), "raftkv", &mut std::io::stdout());
         }

@@ -1,30 +1,112 @@
 //! `raftkv server`: runs one server of a cluster in this process.
 
-use anyhow::{ensure, Context, Result};
-use metrics_exporter_prometheus::PrometheusBuilder;
-use raftkv::config;
+use std::env;
+use std::sync::Arc;
+use std::time::Duration;
 
-use crate::arguments;
+use anyhow::{Context, Result};
+use metrics_exporter_prometheus::PrometheusBuilder;
+use raftkv::cluster::Server;
+use raftkv::config;
+use raftkv::settings::Settings;
+
+use crate::server_arguments;
+
+/// The number of file descriptors that are kept for the log, the peers, health checks and refused clients.
+const RESERVED_DESCRIPTORS: u64 = 256;
+/// The interval at which the samples of histograms are summarized, so that they do not pile up between scrapes.
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Runs a server until it receives a shutdown signal or fails.
-pub(crate) async fn run(arguments: &arguments::Server) -> Result<()> {
-    let (mut cluster, network) = config::load_unresolved(&arguments.config)?;
-    cluster.step_log.clone_from(&arguments.step_log);
-    let id = arguments.id;
-    let known = cluster.servers.len();
-    ensure!(cluster.servers.contains_key(&id), "{}: there is no server {id}, only 1 to {known}", cluster.source);
-    let directory = cluster.directory(id);
-    cluster.create_directory(id).with_context(|| format!("cannot create {}", directory.display()))?;
-    if let Some(address) = &arguments.metrics {
-        let exporter = PrometheusBuilder::new().with_http_listener(config::address(address)?);
-        exporter.install().with_context(|| format!("cannot serve metrics on {address}"))?;
-    }
-    let mut server = cluster.server_in(&network, id).await?;
-    let (peers, clients) = (network[&id].peers.listen.clone(), network[&id].clients.listen.clone());
-    server
-        .node()
-        .when_ready(move || eprintln!("server {id} is ready: for servers on {peers}, for clients on {clients}"));
+pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
+    let mut options = arguments.options()?;
+    let mut settings = match arguments.config.as_ref().zip(arguments.id) {
+        Some((path, id)) => config::load_settings(path, id, &mut options)?,
+        None => options.settings()?,
+    };
+    options.notices().iter().for_each(|notice| tracing::warn!("{notice}"));
+    settings.consensus.step_log.clone_from(&arguments.step_log);
+    fit_descriptor_limit(&mut settings);
+    record_metrics(&mut settings, arguments.metrics_address())?;
+    let mut server = Server::start(&settings).await?;
+    let name = arguments.id.map_or(settings.consensus.name.clone(), |id| id.to_string());
+    let ready = format!("server {name} is ready: {}", addresses(&settings));
+    server.node().when_ready(move || {
+        eprintln!("{ready}");
+        notify_systemd();
+    });
     server.node().run().await?;
-    eprintln!("server {id} has shut down; all data is on disk");
+    eprintln!("server {name} has shut down; all data is on disk");
     Ok(())
+}
+
+/// Describes the addresses on which the server listens.
+fn addresses(settings: &Settings) -> String {
+    let mut parts = vec![format!("for servers on {}", settings.consensus.listen_peers)];
+    parts.extend(settings.consensus.listen_clients.iter().map(|address| format!("for clients on {address}")));
+    parts.extend(settings.api.listeners.iter().map(|listener| {
+        let purpose = if listener.monitoring_only { "monitoring" } else { "etcd clients" };
+        format!("for {purpose} on {}://{}", if listener.tls.is_some() { "https" } else { "http" }, listener.address)
+    }));
+    parts.join(", ")
+}
+
+/// Raises the soft limit on open files to the hard limit, as Go programs do. Then lowers the limit on connections to
+/// fit, so that clients cannot take the descriptor that the next log file needs.
+fn fit_descriptor_limit(settings: &mut Settings) {
+    let descriptors = match rlimit::increase_nofile_limit(u64::MAX) {
+        Ok(descriptors) => descriptors,
+        Err(error) => return tracing::warn!(%error, "cannot raise the limit on open files"),
+    };
+    let protocols =
+        u64::from(settings.consensus.listen_clients.is_some()) + u64::from(!settings.api.listeners.is_empty());
+    let available = descriptors.saturating_sub(RESERVED_DESCRIPTORS).max(descriptors / 4) / protocols.max(1);
+    if let Some(available) = usize::try_from(available).ok().filter(|count| *count < settings.api.max_connections) {
+        settings.api.max_connections = available;
+        tracing::info!(
+            "accepting at most {available} connections of a protocol, because `ulimit -Hn` is {descriptors}"
+        );
+    }
+}
+
+/// Records the runtime's metrics, adds them to `/metrics`, and also serves them on `address`.
+fn record_metrics(settings: &mut Settings, address: Option<&str>) -> Result<()> {
+    let recorder = match address {
+        Some(address) => {
+            let built = PrometheusBuilder::new().with_http_listener(config::address(address)?).build();
+            let (recorder, exporter) = built.with_context(|| format!("cannot serve metrics on {address}"))?;
+            tokio::spawn(exporter);
+            recorder
+        }
+        None => PrometheusBuilder::new().build_recorder(),
+    };
+    let (page, upkeep) = (recorder.handle(), recorder.handle());
+    metrics::set_global_recorder(recorder).context("cannot record metrics")?;
+    settings.api.metrics = Some(Arc::new(move || page.render()));
+    tokio::spawn(async move {
+        loop {
+            tokio::time::sleep(UPKEEP_INTERVAL).await;
+            upkeep.run_upkeep();
+        }
+    });
+    Ok(())
+}
+
+/// Tells systemd that the server is ready. etcd's units have `Type=notify`.
+fn notify_systemd() {
+    let Some(socket) = env::var_os("NOTIFY_SOCKET") else { return };
+    #[cfg(target_os = "linux")]
+    {
+        use std::os::linux::net::SocketAddrExt;
+        use std::os::unix::net::{SocketAddr, UnixDatagram};
+
+        let address = match socket.as_encoded_bytes().strip_prefix(b"@") {
+            Some(name) => SocketAddr::from_abstract_name(name),
+            None => SocketAddr::from_pathname(&socket),
+        };
+        if address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address)).is_ok() {
+            return;
+        }
+    }
+    tracing::warn!("cannot notify systemd at {}", socket.display());
 }

@@ -2,11 +2,15 @@
 
 mod api;
 mod consensus;
+mod exposure;
 mod storage;
+mod tls;
 
 pub use self::api::{ApiSettings, ClientListener};
 pub use self::consensus::{ConsensusSettings, InitialMember};
+pub(crate) use self::exposure::is_loopback;
 pub use self::storage::{AutoCompaction, StorageSettings};
+pub use self::tls::ClientTls;
 
 /// The settings of one server.
 #[derive(Clone)]

@@ -260,6 +260,21 @@ pub async fn accept(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) 
     verdict.map(|_| (reader, writer)).map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
 }
 
+/// Performs the server's side of a handshake that rejects the client for the reason `why`.
+pub(crate) async fn refuse(stream: Stream, has_secret: bool, why: &str) -> io::Result<()> {
+    let (mut reader, mut writer) = split(stream, MAX_FRAME, MAX_RESPONSE_FRAME);
+    let mut nonce: Nonce = host::random_bytes()?;
+    if has_secret {
+        nonce[..NONCE_MARKER.len()].copy_from_slice(NONCE_MARKER);
+    }
+    writer.send(&Greeting { version: VERSION, nonce }).await?;
+    // Closing a socket that has unread bytes would reset the connection, and lose the reason.
+    if reader.next::<Introduction>().await?.version == VERSION_WITH_MACS {
+        reader.next::<Nonce>().await?;
+    }
+    writer.send(&Err::<(), &str>(why)).await
+}
+
 /// Connects to a server and performs the client's side of the handshake.
 ///
 /// # Errors

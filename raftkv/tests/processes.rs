@@ -177,7 +177,8 @@ fn a_server_without_a_certificate_is_left_out() {
 fn an_unresolved_configuration_keeps_names_and_listen_addresses() {
     let cluster = Cluster::new(System::Raftkv);
     let server = "[[server]]\npeers = 'kv:1'\nclients = 'kv:2'\nlisten_peers = '0.0.0.0:3'\n";
-    fs::write(cluster.path("named.toml"), format!("data = 'data'\n{server}{server}")).expect("a file can be written");
+    fs::write(cluster.path("named.toml"), format!("data = 'data'\n{}{server}", server.replace("kv", "other")))
+        .expect("a file can be written");
     let (_, network) = config::load_unresolved(&cluster.path("named.toml")).expect("no name is resolved");
     let ports = &network[&2];
     let addresses = [&ports.peers.advertised, &ports.peers.listen, &ports.clients.listen];

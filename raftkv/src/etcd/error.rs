@@ -25,6 +25,8 @@ pub(super) const LEASE_NOT_FOUND: EtcdError = EtcdError(Code::NotFound, "etcdser
 pub(super) const LEASE_EXISTS: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: lease already exists");
 pub(super) const TTL_TOO_LARGE: EtcdError = EtcdError(Code::OutOfRange, "etcdserver: too large lease TTL");
 pub(super) const TOO_MANY_REQUESTS: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: too many requests");
+pub(super) const NOT_FOR_LEARNER: EtcdError =
+    EtcdError(Code::FailedPrecondition, "etcdserver: rpc not supported for learner");
 pub(super) const NO_LEADER: EtcdError = EtcdError(Code::Unavailable, "etcdserver: no leader");
 pub(super) const NO_SPACE: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded");
 pub(super) const INVALID_SORT_OPTION: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: invalid sort option");

@@ -156,7 +156,7 @@ impl EtcdService {
 
     pub(super) async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
         let _permit = self.command_permits.try_acquire().map_err(|_| TOO_MANY_REQUESTS)?;
-        Ok(self.handle.run(command).await?)
+        self.guarded(command, |command| async { Ok(self.handle.run(command).await?) }).await
     }
 
     /// Returns this server's store for a serializable read, which may be stale.

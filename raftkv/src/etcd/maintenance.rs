@@ -8,27 +8,30 @@ use super::api::{
     HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest, MoveLeaderResponse, SnapshotRequest,
     SnapshotResponse, StatusRequest, StatusResponse,
 };
-use super::EtcdService;
+use super::error::NO_LEADER;
+use super::{EtcdService, VERSION};
 use crate::state;
-
-/// The etcd version that the server reports.
-const VERSION: &str = "3.4.0";
 
 #[tonic::async_trait]
 impl maintenance_server::Maintenance for EtcdService {
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
         let status = self.handle.status();
         let size = self.store_size() as i64;
+        let alarms = self
+            .alarms()
+            .into_iter()
+            .map(|alarm| format!("memberID:{} alarm:{} ", alarm.member_id, alarm.alarm().as_str_name()));
+        let errors = status.leader.is_none().then(|| NO_LEADER.1.to_owned()).into_iter().chain(alarms).collect();
         Ok(Response::new(StatusResponse {
             header: Some(self.header(state::revision(&self.state.now()))),
             version: VERSION.to_owned(),
             db_size: size,
             db_size_in_use: size,
             leader: status.leader.unwrap_or_default().unsigned_abs(),
-            raft_index: status.last.unsigned_abs(),
+            raft_index: self.handle.commit_index().unsigned_abs(),
             raft_term: status.term.unsigned_abs(),
             raft_applied_index: self.handle.applied_index().unsigned_abs(),
-            errors: Vec::new(),
+            errors,
             is_learner: self.handle.is_learner(),
         }))
     }

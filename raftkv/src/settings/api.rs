@@ -1,8 +1,13 @@
 //! The settings of etcd's API.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use mpcal_runtime::host::Address;
 
-/// The listeners and limits of etcd's API.
+use super::tls::ClientTls;
+
+/// The listeners, limits and authentication of etcd's API.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct ApiSettings {
@@ -14,8 +19,28 @@ pub struct ApiSettings {
     pub max_request_bytes: usize,
     /// The maximum number of operations or comparisons in a transaction.
     pub max_txn_ops: usize,
+    /// The maximum number of open connections of each client protocol.
+    pub max_connections: usize,
+    /// The maximum number of calls in progress on one connection.
+    pub max_concurrent_streams: usize,
+    /// The maximum number of commands that wait for consensus on this server.
+    pub max_pending_requests: usize,
     /// The interval between progress notifications on an idle watch that asked for them.
-    pub watch_progress_interval: std::time::Duration,
+    pub watch_progress_interval: Duration,
+    /// The time after which the server pings a silent HTTP/2 client, or `None` to send no pings.
+    pub keep_alive_interval: Option<Duration>,
+    /// The time that a client has to acknowledge a ping.
+    pub keep_alive_timeout: Duration,
+    /// `true` if the API is also offered as JSON over HTTP.
+    pub json_gateway: bool,
+    /// `true` if etcd clients need no credentials while authentication is disabled, even if the cluster has a secret.
+    pub allow_anonymous: bool,
+    /// The time after its last use at which a token expires.
+    pub token_ttl: Duration,
+    /// The bcrypt cost of new password hashes.
+    pub bcrypt_cost: u32,
+    /// A function that returns further metrics for `/metrics`, in Prometheus's text format.
+    pub metrics: Option<Arc<dyn Fn() -> String + Send + Sync>>,
 }
 
 impl Default for ApiSettings {
@@ -25,7 +50,17 @@ impl Default for ApiSettings {
             advertised_urls: Vec::new(),
             max_request_bytes: 1536 << 10,
             max_txn_ops: 128,
-            watch_progress_interval: std::time::Duration::from_secs(600),
+            max_connections: 65_536,
+            max_concurrent_streams: 65_536,
+            max_pending_requests: 16_384,
+            watch_progress_interval: Duration::from_secs(600),
+            keep_alive_interval: Some(Duration::from_secs(30)),
+            keep_alive_timeout: Duration::from_secs(20),
+            json_gateway: true,
+            allow_anonymous: false,
+            token_ttl: Duration::from_secs(300),
+            bcrypt_cost: 10,
+            metrics: None,
         }
     }
 }
@@ -36,12 +71,22 @@ impl Default for ApiSettings {
 pub struct ClientListener {
     /// The address to bind.
     pub address: Address,
+    /// The TLS configuration, or `None` for plain text.
+    pub tls: Option<ClientTls>,
+    /// `true` if the listener serves only the health checks, the version and the metrics.
+    pub monitoring_only: bool,
 }
 
 impl ClientListener {
-    /// Returns a listener without TLS.
+    /// Returns a listener for the whole API, without TLS.
     #[must_use]
     pub fn new(address: Address) -> Self {
-        Self { address }
+        Self { address, tls: None, monitoring_only: false }
+    }
+
+    /// Returns `true` if only clients with a trusted certificate can connect.
+    #[must_use]
+    pub fn verifies_clients(&self) -> bool {
+        self.tls.as_ref().is_some_and(ClientTls::verifies_clients)
     }
 }

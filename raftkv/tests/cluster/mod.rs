@@ -102,7 +102,8 @@ impl Cluster {
             format!("[[server]]\n{}", lines.concat())
         });
         // A short log forces restarted servers to catch up from a snapshot.
-        let settings = "data = \"data\"\nsecret_file = \"secret\"\nkeep = 50\n".to_owned();
+        let settings =
+            "data = \"data\"\nsecret_file = \"secret\"\nkeep = 50\n[options]\nallow-anonymous = true\n".to_owned();
         fs::write(self.path(name), settings + &servers.collect::<String>()).expect("a file can be written");
     }
 

@@ -6,7 +6,12 @@ mod cluster;
 
 mod alike;
 mod api;
+mod auth;
+mod node;
+mod options;
+mod port;
 mod session;
+mod tls;
 
 use std::process::Command;
 

@@ -1,0 +1,269 @@
+//! Authentication and authorization of etcd clients.
+//!
+//! The users and roles are one entry of the store's `meta` map, the [`Policy`]. A server checks a call against its own
+//! copy, which may lag, and makes up for the lag in one of three ways:
+//!
+//! - A write carries the version of the policy that allowed it, and the state machine rejects it under any other.
+//! - A read is checked again after it has run, when the copy is at least as new as the data that was read.
+//! - An administrative call, and any call that is about to be denied, first waits for the copy to catch up.
+
+pub(super) mod needs;
+mod policy;
+mod service;
+mod token;
+
+use std::future::Future;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use hyper::header::HeaderValue;
+use mpcal_runtime::resource::Secret;
+use mpcal_runtime::value::{Seq, Str};
+use parking_lot::RwLock;
+use tokio::sync::Semaphore;
+use tonic::{Code, Status};
+
+pub(super) use self::needs::Need;
+use self::policy::{Policy, User};
+pub use self::token::bootstrap_password;
+use self::token::{Claims, TokenUses};
+use super::error::EtcdError;
+use super::EtcdService;
+use crate::raft::{Command, Failure, Outcome, Store};
+
+/// The name of the policy's entry in the store's `meta` map.
+const ENTRY: Str = Str::literal("auth");
+
+const USER_EMPTY: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: user name is empty");
+const INVALID_TOKEN: EtcdError = EtcdError(Code::Unauthenticated, "etcdserver: invalid auth token");
+const PERMISSION_DENIED: EtcdError = EtcdError(Code::PermissionDenied, "etcdserver: permission denied");
+
+tokio::task_local! {
+    /// The call on whose behalf the current task submits commands.
+    static CALL: Arc<AuthorizedCall>;
+}
+
+/// The state of authentication that is local to a server.
+pub(crate) struct AuthState {
+    /// The last policy that was decoded, with the version of its entry.
+    policy: RwLock<(i64, Arc<Policy>)>,
+    tokens: TokenUses,
+    /// The permits for hashing passwords. Logins must not take all cores from the server.
+    hashers: Arc<Semaphore>,
+}
+
+impl Default for AuthState {
+    fn default() -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self {
+            policy: RwLock::default(),
+            tokens: TokenUses::default(),
+            hashers: Semaphore::new(cores.div_ceil(2)).into(),
+        }
+    }
+}
+
+impl AuthState {
+    /// Returns the policy in `store`, and its version.
+    fn policy(&self, store: &Store) -> (i64, Arc<Policy>) {
+        let entry = store.meta.get(&ENTRY);
+        let (version, cached) = (entry.map_or(0, |entry| entry.version), self.policy.read().clone());
+        if cached.0 == version {
+            return cached;
+        }
+        let decoded = (version, Arc::new(entry.map_or_else(Policy::default, |entry| Policy::decode(&entry.value))));
+        *self.policy.write() = decoded.clone();
+        decoded
+    }
+
+    /// Returns `true` if `store` has authentication enabled.
+    pub(crate) fn is_enabled(&self, store: &Store) -> bool {
+        self.policy(store).1.is_enabled
+    }
+}
+
+/// The result of verifying a client's TLS certificate.
+#[derive(Clone)]
+pub(super) struct Certificate {
+    /// `true` if the client has presented a certificate that the trusted authority signed.
+    pub is_verified: bool,
+    /// The user that the certificate names.
+    pub user: Option<Arc<str>>,
+}
+
+/// The credentials of a call.
+pub(super) struct Caller {
+    token: Option<HeaderValue>,
+    certificate: Certificate,
+    /// Set once the token has been accepted. A token does not expire during a call, which may be a long stream.
+    is_accepted: OnceLock<()>,
+}
+
+impl Caller {
+    pub(super) fn new(token: Option<HeaderValue>, certificate: Certificate) -> Self {
+        Self { token: token.filter(|token| !token.is_empty()), certificate, is_accepted: OnceLock::new() }
+    }
+}
+
+struct AuthorizedCall {
+    caller: Caller,
+    needs: Vec<Need>,
+    /// `true` once the state machine has confirmed the policy under which a write was allowed.
+    has_written: AtomicBool,
+}
+
+/// The proof that a call was permitted under some version of the policy.
+pub(super) struct Clearance {
+    call: Arc<AuthorizedCall>,
+    version: i64,
+}
+
+impl Clearance {
+    /// Checks the call again if the policy has changed.
+    pub(super) fn renew(&mut self, service: &EtcdService) -> Result<(), EtcdError> {
+        self.version = service.reauthorize(&self.call.caller, &self.call.needs, self.version)?;
+        Ok(())
+    }
+}
+
+impl EtcdService {
+    /// Runs `handler` if `caller` meets all `needs`. A stream must renew the clearance before each response.
+    pub(super) async fn authorized<T>(
+        &self,
+        caller: Caller,
+        needs: Vec<Need>,
+        handler: impl Future<Output = Result<T, Status>>,
+    ) -> Result<(T, Clearance), Status> {
+        let is_administrative = needs.contains(&Need::Root);
+        if is_administrative {
+            Box::pin(self.linearizable_store()).await?;
+        } else if needs.contains(&Need::Inspect) || self.depends_on_lease_keys(&caller, &needs) {
+            Box::pin(self.freshest_store()).await?;
+        }
+        let version = self.authorize(&caller, &needs).await?;
+        let call = Arc::new(AuthorizedCall { caller, needs, has_written: AtomicBool::new(false) });
+        let output = CALL.scope(call.clone(), handler).await?;
+        let mut clearance = Clearance { call, version };
+        // A call that has taken effect must not be reported as denied.
+        if !is_administrative && !clearance.call.has_written.load(Ordering::Relaxed) {
+            clearance.renew(self)?;
+        }
+        Ok((output, clearance))
+    }
+
+    /// Checks that `caller` meets all `needs`. Returns the version of the policy that says so.
+    pub(super) async fn authorize(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
+        let local = self.check(&self.state.now(), caller, needs);
+        match local {
+            Ok(version) => Ok(version),
+            // The user or the permission may be so new that this server has yet to apply it.
+            Err(denial) => self.check(&Box::pin(self.freshest_store()).await.map_err(|_| denial)?, caller, needs),
+        }
+    }
+
+    /// Checks `needs` again if the policy no longer has the given `version`. Returns the current version.
+    pub(super) fn reauthorize(&self, caller: &Caller, needs: &[Need], version: i64) -> Result<i64, EtcdError> {
+        let store = self.state.now();
+        match store.meta.get(&ENTRY).map_or(0, |entry| entry.version) == version {
+            true => Ok(version),
+            false => self.check(&store, caller, needs),
+        }
+    }
+
+    /// Passes `command` to `submit`, in a form that is applied only if the current call is permitted at that moment.
+    /// The server's own commands, which belong to no call, are passed on as they are.
+    pub(super) async fn guarded<F>(&self, command: Command, submit: impl Fn(Command) -> F) -> Result<Outcome, Status>
+    where
+        F: Future<Output = Result<Outcome, Status>>,
+    {
+        let call = CALL.try_with(Arc::clone).ok().filter(|_| !command.reads);
+        let Some(call) = call else { return submit(command).await };
+        loop {
+            let version = self.check(&self.state.now(), &call.caller, &call.needs)?;
+            let guard = crate::raft::Guard { name: ENTRY, version };
+            let guards: Seq<_> = command.guards.iter().cloned().chain([guard]).collect();
+            let outcome = submit(Command { guards, ..command.clone() }).await?;
+            // The server has applied the command's entry, so its policy is at least the one that the command met.
+            if outcome.failure != Failure::Stale || self.auth.policy(&self.state.now()).0 == version {
+                call.has_written.store(true, Ordering::Relaxed);
+                return Ok(outcome);
+            }
+        }
+    }
+
+    /// Returns the cluster's current store, or this server's own if it knows no leader. An operator must be able to
+    /// inspect and back up a cluster that has lost its quorum.
+    async fn freshest_store(&self) -> Result<Store, Status> {
+        match self.handle.leader() {
+            Some(_) => self.linearizable_store().await,
+            None => self.serializable_store().await,
+        }
+    }
+
+    /// Returns `true` if the verdict depends on the keys that are attached to a lease.
+    fn depends_on_lease_keys(&self, caller: &Caller, needs: &[Need]) -> bool {
+        needs.iter().any(Need::concerns_lease_keys) && {
+            let (_, policy) = self.auth.policy(&self.state.now());
+            policy.is_enabled && self.user(&policy, caller).is_ok_and(|(_, user)| !user.is_root())
+        }
+    }
+
+    /// Returns the cluster's secret if it keeps anonymous clients out while authentication is disabled.
+    fn bootstrap_secret(&self) -> Option<&Secret> {
+        self.settings.consensus.secret.as_ref().filter(|_| !self.settings.api.allow_anonymous)
+    }
+
+    fn check(&self, store: &Store, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
+        let (version, policy) = self.auth.policy(store);
+        if needs.is_empty() {
+            return Ok(version);
+        }
+        if policy.is_enabled {
+            let (name, user) = self.user(&policy, caller)?;
+            if !user.is_root() && !needs.iter().all(|need| need.is_met(name, user, store)) {
+                return Err(PERMISSION_DENIED);
+            }
+        } else if let Some(secret) = self.bootstrap_secret().filter(|_| !caller.certificate.is_verified) {
+            self.claims(caller, secret)?.ok_or(USER_EMPTY)?;
+        }
+        Ok(version)
+    }
+
+    /// Returns the user that the caller's token names, or else the user that its certificate names.
+    fn user<'p>(&self, policy: &'p Policy, caller: &Caller) -> Result<(&'p str, &'p User), EtcdError> {
+        let find = |name: &str| policy.users.get_key_value(name).map(|(name, user)| (name.as_str(), user));
+        match self.claims(caller, &Secret::new(policy.token_key))? {
+            Some(claims) => find(&claims.user).filter(|(_, user)| user.stamp == claims.stamp).ok_or(INVALID_TOKEN),
+            None => find(caller.certificate.user.as_ref().ok_or(USER_EMPTY)?).ok_or(PERMISSION_DENIED),
+        }
+    }
+
+    /// Verifies the caller's token, if it has one.
+    fn claims(&self, caller: &Caller, key: &Secret) -> Result<Option<Claims>, EtcdError> {
+        let Some(token) = &caller.token else { return Ok(None) };
+        let token = token.as_bytes();
+        let (claims, id) = Claims::verify(token.strip_prefix(b"Bearer ").unwrap_or(token), key).ok_or(INVALID_TOKEN)?;
+        if !self.auth.tokens.renew(id, &claims, self.settings.api.token_ttl, caller.is_accepted.get().is_some()) {
+            return Err(INVALID_TOKEN);
+        }
+        caller.is_accepted.get_or_init(|| ());
+        Ok(Some(claims))
+    }
+
+    /// Logs who can use this server without credentials, once it has recovered its users and roles.
+    pub(super) async fn report_exposure(self) {
+        let store = self.freshest_store().await.unwrap_or_else(|_| self.state.now());
+        let is_enabled = self.auth.is_enabled(&store);
+        for warning in self.settings.exposures(is_enabled) {
+            tracing::warn!("INSECURE: {warning}");
+        }
+        let is_open =
+            |listener: &crate::settings::ClientListener| !listener.monitoring_only && !listener.verifies_clients();
+        if !is_enabled && self.bootstrap_secret().is_some() && self.settings.api.listeners.iter().any(is_open) {
+            tracing::info!(
+                "the cluster has a secret, so etcd clients must log in as `root` with the password that \
+                 `raftkv root-password` prints; --allow-anonymous admits them without credentials"
+            );
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! The replicated users, roles and permissions, and their stored form.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// The name of the user and of the role that have every permission.
+pub(super) const ROOT: &str = "root";
+/// The first byte of an encoded policy: the version of its format.
+const FORMAT: u8 = 1;
+
+/// The users and roles of a cluster.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Policy {
+    pub is_enabled: bool,
+    /// The number of changes so far.
+    pub revision: u64,
+    /// The key that signs tokens. Enabling authentication replaces it.
+    pub token_key: [u8; 32],
+    pub users: BTreeMap<String, User>,
+    /// The permissions of each role, sorted by key.
+    pub roles: BTreeMap<String, Vec<Grant>>,
+}
+
+/// A user's credentials and roles.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct User {
+    /// The bcrypt hash of the password, or `None` if the user can authenticate only with a certificate.
+    pub password: Option<String>,
+    /// The policy's revision when the password was set. Tokens carry it, so a new password invalidates them.
+    pub stamp: u64,
+    pub roles: BTreeSet<String>,
+    /// The keys that the roles allow reading, as computed by `Policy::decode`.
+    #[serde(skip)]
+    pub readable: IntervalSet,
+    /// The keys that the roles allow writing, as computed by `Policy::decode`.
+    #[serde(skip)]
+    pub writable: IntervalSet,
+}
+
+/// A permission of a role.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Grant {
+    pub key: Vec<u8>,
+    pub range_end: Vec<u8>,
+    pub reads: bool,
+    pub writes: bool,
+}
+
+impl Policy {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        postcard::to_extend(self, vec![FORMAT]).expect("a vector takes any policy")
+    }
+
+    /// Decodes a stored policy. One that cannot be read denies everything.
+    pub(super) fn decode(bytes: &[u8]) -> Self {
+        let Some(mut policy) = bytes.strip_prefix(&[FORMAT]).and_then(|rest| postcard::from_bytes::<Self>(rest).ok())
+        else {
+            tracing::error!(
+                "denying all etcd clients, because the users and roles have a newer format: upgrade raftkv"
+            );
+            return Self { is_enabled: true, ..Self::default() };
+        };
+        for user in policy.users.values_mut() {
+            let grants = || user.roles.iter().filter_map(|role| policy.roles.get(role)).flatten();
+            user.readable = IntervalSet::union(grants().filter(|grant| grant.reads));
+            user.writable = IntervalSet::union(grants().filter(|grant| grant.writes));
+        }
+        policy
+    }
+}
+
+impl User {
+    pub(super) fn is_root(&self) -> bool {
+        self.roles.contains(ROOT)
+    }
+}
+
+/// A half-open interval of keys.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Interval {
+    start: Vec<u8>,
+    end: End,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum End {
+    Before(Vec<u8>),
+    Unbounded,
+}
+
+impl Interval {
+    /// Returns the keys that `key` and `range_end` select in etcd's API. An empty range counts as `key` alone.
+    pub(super) fn new(key: &[u8], range_end: &[u8]) -> Self {
+        let end = match range_end {
+            [0] => End::Unbounded,
+            _ if range_end <= key => End::Before([key, &[0]].concat()),
+            _ => End::Before(range_end.to_vec()),
+        };
+        Self { start: key.to_vec(), end }
+    }
+}
+
+/// A set of keys, as sorted intervals that neither overlap nor touch.
+#[derive(Clone, Default)]
+pub(super) struct IntervalSet(Vec<Interval>);
+
+impl IntervalSet {
+    fn union<'g>(grants: impl Iterator<Item = &'g Grant>) -> Self {
+        let sorted: BTreeSet<_> = grants.map(|grant| Interval::new(&grant.key, &grant.range_end)).collect();
+        let mut merged: Vec<Interval> = Vec::new();
+        for next in sorted {
+            match merged.last_mut().filter(|last| last.end >= End::Before(next.start.clone())) {
+                Some(last) => last.end = next.end.max(last.end.clone()),
+                None => merged.push(next),
+            }
+        }
+        Self(merged)
+    }
+
+    /// Returns `true` if the set has every key of `interval`.
+    pub(super) fn covers(&self, interval: &Interval) -> bool {
+        let candidates = &self.0[..self.0.partition_point(|own| own.start <= interval.start)];
+        candidates.last().is_some_and(|own| own.end >= interval.end)
+    }
+}

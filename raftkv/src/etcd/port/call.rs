@@ -1,0 +1,203 @@
+//! The rules for every call, in any encoding: authorization, `require-leader`, and the restrictions of a learner.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, Either};
+use futures_util::{stream, FutureExt, Stream, StreamExt, TryStreamExt};
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use hyper::HeaderMap;
+use mpcal_runtime::host;
+use prost::Message;
+use tokio::sync::oneshot;
+use tonic::codec::Codec;
+use tonic::codegen::BoxStream;
+use tonic::{Code, Request, Status, Streaming};
+use tonic_prost::ProstCodec;
+
+use super::methods::{Handler, Method};
+use super::{grpc, watch_access, Connection};
+use crate::etcd::api::lease_server::Lease;
+use crate::etcd::api::watch_server::Watch;
+use crate::etcd::api::LeaseKeepAliveRequest;
+use crate::etcd::auth::{Caller, Need};
+use crate::etcd::error::{NOT_FOR_LEARNER, NO_LEADER};
+use crate::etcd::EtcdService;
+
+/// The number of election timeouts without a leader after which streams that require a leader end, as in etcd.
+const LEADERLESS_ELECTIONS: u32 = 3;
+/// The least time without a leader after which such streams end, so that they outlast an election with a split vote.
+const MIN_LEADERLESS_TIME: Duration = Duration::from_secs(2);
+
+/// The encoded requests of a call, without gRPC's prefix.
+pub(super) enum Input {
+    One(Bytes),
+    Stream(BoxStream<Bytes>),
+}
+
+/// The encoded responses of a call, each with gRPC's prefix.
+pub(super) enum Output {
+    One(Bytes),
+    Stream(BoxStream<Bytes>),
+}
+
+impl Output {
+    /// Encodes a stream of responses.
+    pub(super) fn stream<T: Message>(responses: impl Stream<Item = Result<T, Status>> + Send + 'static) -> Self {
+        Self::Stream(Box::pin(responses.map(|response| grpc::frame(&response?))))
+    }
+}
+
+/// A decoded request whose handler has not started.
+pub(super) struct PreparedCall<'s> {
+    pub needs: Vec<Need>,
+    /// `true` if a learner may answer.
+    pub suits_learner: bool,
+    pub output: BoxFuture<'s, Result<Output, Status>>,
+}
+
+/// One call of a method.
+pub(super) struct Call<'c> {
+    connection: &'c Connection,
+    method: &'static Method,
+    caller: Caller,
+    requires_leader: bool,
+}
+
+impl<'c> Call<'c> {
+    /// Creates a call with the given gRPC metadata.
+    pub(super) fn new(connection: &'c Connection, method: &'static Method, metadata: &HeaderMap) -> Self {
+        let token = metadata.get("token").or_else(|| metadata.get(hyper::header::AUTHORIZATION));
+        let caller = Caller::new(token.cloned(), connection.certificate.clone());
+        let requires_leader = metadata.get("hasleader").is_some_and(|value| value == "true");
+        Self { connection, method, caller, requires_leader }
+    }
+
+    /// Runs the method's handler if the rules allow the call.
+    pub(super) async fn run(self, input: Input) -> Result<Output, Status> {
+        let (port, method, requires_leader) = (&self.connection.port, self.method, self.requires_leader);
+        let output = self.start(input).await;
+        port.calls.count(method, output.as_ref().err().map_or(Code::Ok, Status::code));
+        Ok(match output? {
+            Output::Stream(responses) if requires_leader => {
+                Output::Stream(until(responses, leader_is_lost(port.service.clone())))
+            }
+            output @ (Output::One(_) | Output::Stream(_)) => output,
+        })
+    }
+
+    async fn start(self, input: Input) -> Result<Output, Status> {
+        let service = &self.connection.port.service;
+        if self.requires_leader && service.handle.leader().is_none() {
+            return Err(NO_LEADER.into());
+        }
+        let is_learner = service.handle.is_learner();
+        match (&self.method.handler, input) {
+            (Handler::Single(prepare), Input::One(request)) => {
+                let call = prepare(service, request)?;
+                if is_learner && !call.suits_learner {
+                    return Err(NOT_FOR_LEARNER.into());
+                }
+                Ok(match service.authorized(self.caller, call.needs, call.output).await? {
+                    (Output::One(response), _) => Output::One(response),
+                    (Output::Stream(responses), mut clearance) => {
+                        let service = service.clone();
+                        let checked = move |response| clearance.renew(&service).map_err(Status::from).and(response);
+                        Output::Stream(Box::pin(responses.map(checked)))
+                    }
+                })
+            }
+            (Handler::Streaming(_), Input::Stream(_)) if is_learner => Err(NOT_FOR_LEARNER.into()),
+            (Handler::Streaming(handler), Input::Stream(requests)) => handler(service, self.caller, requests).await,
+            (Handler::Single(_), Input::Stream(_)) | (Handler::Streaming(_), Input::One(_)) => {
+                Err(Status::internal("the request does not have the form that the method takes"))
+            }
+        }
+    }
+}
+
+/// Handles `Watch.Watch`.
+pub(super) async fn watch(service: &EtcdService, caller: Caller, requests: BoxStream<Bytes>) -> Result<Output, Status> {
+    let requests = requests.map(|request| grpc::decode(request?));
+    let (requests, access) = watch_access::check_requests(service, caller, Box::pin(requests));
+    let (request, failure) = streaming(requests);
+    let responses = Watch::watch(service, request).await?.into_inner();
+    Ok(Output::stream(until(access.check_responses(responses), failure)))
+}
+
+/// Handles `Lease.LeaseKeepAlive`. A renewal that is not permitted ends the stream.
+pub(super) async fn keep_alive(
+    service: &EtcdService,
+    caller: Caller,
+    requests: BoxStream<Bytes>,
+) -> Result<Output, Status> {
+    let shared = Arc::new((service.clone(), caller));
+    let (request, failure) = streaming(requests.and_then(move |request| {
+        let shared = shared.clone();
+        async move {
+            let (request, (service, caller)): (LeaseKeepAliveRequest, _) = (grpc::decode(request)?, &*shared);
+            service.authorize(caller, &[Need::Renew(request.id)]).await?;
+            Ok(request)
+        }
+    }));
+    Ok(Output::stream(until(Lease::lease_keep_alive(service, request).await?.into_inner(), failure)))
+}
+
+/// Converts `requests` to the argument of a handler. Also returns a future for their first error, which the handler
+/// does not see.
+fn streaming<T: Message + Default + 'static>(
+    requests: impl Stream<Item = Result<T, Status>> + Send + 'static,
+) -> (Request<Streaming<T>>, impl Future<Output = Status> + Send) {
+    let (failed, failure) = oneshot::channel();
+    let mut failed = Some(failed);
+    let frames = requests.flat_map(move |request| match request.and_then(|request| grpc::frame(&request)) {
+        Ok(bytes) => Either::Left(stream::iter([Ok::<_, Status>(Frame::data(bytes))])),
+        Err(status) => {
+            failed.take().map(|failed| failed.send(status));
+            Either::Right(stream::pending())
+        }
+    });
+    let decoder = ProstCodec::<T, T>::default().decoder();
+    let request = Request::new(Streaming::new_request(decoder, StreamBody::new(frames), None, Some(usize::MAX)));
+    let failure = async {
+        match failure.await {
+            Ok(status) => status,
+            Err(_) => std::future::pending().await,
+        }
+    };
+    (request, failure)
+}
+
+/// Returns a stream that has the items of `responses` until `failure` completes, and then ends with that error.
+fn until<T: Send + 'static>(
+    responses: impl Stream<Item = Result<T, Status>> + Send + 'static,
+    failure: impl Future<Output = Status> + Send + 'static,
+) -> BoxStream<T> {
+    let mut running = Some((responses.boxed(), failure.boxed()));
+    Box::pin(stream::poll_fn(move |cx| {
+        let Some((responses, failure)) = &mut running else { return None.into() };
+        match failure.poll_unpin(cx) {
+            std::task::Poll::Ready(status) => {
+                running = None;
+                Some(Err(status)).into()
+            }
+            std::task::Poll::Pending => responses.poll_next_unpin(cx),
+        }
+    }))
+}
+
+/// Completes once this server has known no leader for longer than an election takes.
+async fn leader_is_lost(service: EtcdService) -> Status {
+    let patience = (service.settings.consensus.election_timeout * LEADERLESS_ELECTIONS).max(MIN_LEADERLESS_TIME);
+    let mut leadership = service.handle.leadership();
+    while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {
+        let elected = leadership.wait_for(|now| now.leader.is_some()).map(|found| found.is_ok());
+        if !host::timeout(patience, elected).await.unwrap_or(false) {
+            break;
+        }
+    }
+    NO_LEADER.into()
+}

@@ -1,0 +1,47 @@
+//! The detection of addresses on which other machines can use a server without credentials.
+
+use mpcal_runtime::host::Address;
+
+use super::Settings;
+
+impl Settings {
+    /// Returns a warning for each address that is not a loopback address and has no authentication.
+    /// `has_users` is `true` if etcd's authentication is enabled.
+    #[must_use]
+    pub fn exposures(&self, has_users: bool) -> Vec<String> {
+        let (consensus, mut warnings) = (&self.consensus, Vec::new());
+        let mut warn = |address: &Address, risk: &str, remedy: &str| {
+            if !is_loopback(address) {
+                warnings.push(format!("anybody who can reach {address} can {risk}: {remedy}"));
+            }
+        };
+        let (has_secret, risk) = (consensus.secret.is_some(), "read, change and delete all data");
+        if !has_users && (!has_secret || self.api.allow_anonymous) {
+            for listener in self.api.listeners.iter().filter(|port| !port.monitoring_only && !port.verifies_clients()) {
+                warn(&listener.address, risk, "use https with --client-cert-auth, or run `etcdctl auth enable`");
+            }
+        }
+        if let Some(address) = consensus.listen_clients.as_ref().filter(|_| !self.guards_clients(has_users)) {
+            warn(address, risk, "set `secret_file`");
+        }
+        if !has_secret && consensus.tls.is_none() {
+            let remedy = "use TLS between the servers, or give them a shared secret";
+            warn(&consensus.listen_peers, "pose as a server, and so read and change all data", remedy);
+        }
+        warnings
+    }
+
+    /// Returns `true` if the operator has set up any authentication of clients. raftkv's own protocol then admits only
+    /// clients that know the cluster's secret.
+    pub(crate) fn guards_clients(&self, has_users: bool) -> bool {
+        has_users || self.consensus.secret.is_some() || self.api.listeners.iter().any(|port| port.verifies_clients())
+    }
+}
+
+/// Returns `true` if only this machine can reach `address`. Names other than `localhost` are assumed to be public.
+pub(crate) fn is_loopback(address: &Address) -> bool {
+    match address.socket_addr() {
+        Some(socket) => socket.ip().to_canonical().is_loopback(),
+        None => address.to_string().to_ascii_lowercase().starts_with("localhost:"),
+    }
+}
