@@ -121,6 +121,7 @@ impl Server {
         let (removed, is_removed) = watch::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.output()));
         let parts = HandleParts {
+            leases: std::sync::OnceLock::new(),
             vote: data.vote.clone(),
             log: data.log.clone(),
             snapshot: data.snapshot.clone(),
@@ -284,6 +285,7 @@ impl Cluster {
         let ports = network.get(&id).with_context(|| format!("there is no server {id}, see {}", self.source))?;
         let name = |id| format!("server-{id}");
         let members = network.iter().map(|(id, ports)| InitialMember {
+            is_secure: false,
             name: name(*id),
             id: Some(*id),
             peers: ports.peers.advertised.clone(),

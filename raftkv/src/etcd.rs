@@ -5,6 +5,7 @@
 
 mod auth;
 mod compat;
+mod contenders;
 mod election;
 mod error;
 mod expiry;
@@ -33,7 +34,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use self::api::ResponseHeader;
-use self::expiry::LeaseClocks;
+use self::contenders::Departures;
+use self::lease::Relay;
 use self::port::Port;
 use crate::client::Client;
 pub(crate) use crate::consensus::sessions::COMMAND_TIMEOUT;
@@ -90,7 +92,8 @@ struct EtcdService {
     settings: Arc<Settings>,
     auth: Arc<AuthState>,
     state: LocalStore,
-    clocks: Arc<LeaseClocks>,
+    leases: Relay,
+    departures: Departures,
 }
 
 impl EtcdGateway {
@@ -126,15 +129,18 @@ impl EtcdGateway {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine.clone());
         tasks.spawn(host::task(follow));
+        let leases = Relay::of(&handle, &state, &mut tasks);
+        let (departures, departed) = tokio::sync::mpsc::unbounded_channel();
         let service = EtcdService {
             command_permits: Arc::new(Semaphore::new(settings.api.max_pending_requests.min(Semaphore::MAX_PERMITS))),
             settings: Arc::new(settings.clone()),
             auth: Arc::default(),
             handle,
             state,
-            clocks: Arc::default(),
+            leases,
+            departures,
         };
-        tasks.spawn(host::task(expiry::run(service.clone())));
+        tasks.spawn(host::task(service.clone().remove_departed(departed)));
         tasks.spawn(host::task(service.clone().report_exposure()));
         let port = Port::new(service);
         for (listener, settings) in listeners {

@@ -1,12 +1,13 @@
 //! A handle to a running server: read access to its Raft state, and the ways to submit commands and operator requests.
 
 mod changes;
+pub(crate) mod leases;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use mpcal_runtime::resource::{Durable, DurableLog, InputSender, Shared};
 use mpcal_runtime::value::Seq;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 pub use self::changes::ChangeError;
 use crate::client::Error;
@@ -49,6 +50,8 @@ pub(crate) struct HandleParts {
     pub orders: InputSender<Order>,
     pub leadership: watch::Sender<Leadership>,
     pub is_removed: watch::Receiver<bool>,
+    /// The queue of the task that relays queries about leases, once that task has started.
+    pub leases: OnceLock<mpsc::Sender<leases::PendingQueries>>,
 }
 
 /// The leader and the term that a server knows.

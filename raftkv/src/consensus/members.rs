@@ -56,10 +56,10 @@ impl Details {
 
     /// Returns the details of a member with which the cluster starts.
     pub(crate) fn initial(member: &InitialMember, settings: &ConsensusSettings) -> Self {
-        let scheme = match (member.id, &settings.tls) {
+        let scheme = match (member.id, member.is_secure || settings.tls.is_some()) {
             (Some(_), _) => "tcp",
-            (None, Some(_)) => "https",
-            (None, None) => "http",
+            (None, true) => "https",
+            (None, false) => "http",
         };
         Self {
             name: member.name.clone(),

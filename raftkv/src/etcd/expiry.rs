@@ -1,108 +1,201 @@
-//! Expiry of etcd leases.
+//! The leader's part in etcd's leases: it keeps their clocks, answers renewals, and expires the leases that are overdue.
 //!
-//! The replicated state contains no clock. Each server measures locally how long ago it saw each lease renewed, and the
-//! leader submits an `Expire` command once the TTL has passed. The command carries the renewal count that the leader
-//! saw, so it has no effect on a lease that was renewed in the meantime.
+//! The replicated state contains no clock, so a renewal needs no log entry. These rules keep a lease alive for its TTL
+//! after each acknowledged renewal:
 //!
-//! When the term changes, every lease gets its full TTL again, because clients may have been unable to renew during the
-//! election.
+//! * The leader confirms its leadership with a quorum before it acknowledges a renewal, and a later leader starts every
+//!   lease with its full TTL.
+//! * The leader acknowledges no renewal of a lease that it has decided to expire.
+//! * The leader advances the replicated *epoch* before it starts its clocks, and each `Expire` command is guarded by
+//!   that epoch. A deposed leader's command, which may be forwarded or committed late, therefore has no effect.
 
-use std::collections::HashMap;
+mod clocks;
+
 use std::time::Duration;
 
-use futures_util::{stream, StreamExt};
+use futures_util::future::join_all;
 use mpcal_runtime::host;
-use mpcal_runtime::value::Function;
+use mpcal_runtime::value::{Seq, Str};
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::EtcdService;
-use crate::raft::{Action, Lease};
+use self::clocks::Clocks;
+use crate::handle::leases::{Answer, Query};
+use crate::handle::Handle;
+use crate::raft::{Action, Blob, Command, Failure, Guard, Store};
+use crate::state::LocalStore;
+use crate::store;
 
-/// The minimum interval between two scans for expired leases. A lease can therefore expire this much later than its
-/// deadline.
+/// The maximum TTL of a lease in seconds, as in etcd.
+pub(super) const MAX_TTL: i64 = 9_000_000_000;
+
+/// The entry of `meta` whose version is the epoch, and whose value is the term of the leader that advanced it.
+const EPOCH: &str = "leases/epoch";
+/// The shortest interval at which the leader looks for new leases and for overdue ones.
 const PRECISION: Duration = Duration::from_millis(100);
-/// The maximum time between two scans for expired leases. The scanning task sleeps this long if there are no leases.
+/// The time, for each existing lease, that the leader leaves between two searches for new leases. This keeps the
+/// searches to a fixed share of the CPU.
+const SEARCH_PAUSE: Duration = Duration::from_micros(5);
+/// The longest time for which the leader sleeps.
 const MAX_SLEEP: Duration = Duration::from_secs(3600);
-/// The maximum number of expired leases that the leader revokes concurrently. Each takes one `Expire` command.
-const MAX_CONCURRENT_EXPIRIES: usize = 64;
-/// The maximum time that the leader waits before it tries again to revoke an expired lease.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The maximum number of `Expire` commands in flight.
+const MAX_EXPIRIES: usize = 256;
 
-/// The timers that decide when leases expire, by lease id. Each timer starts when this server sees that the lease was
-/// granted or renewed, and uses this server's own clock.
-#[derive(Default)]
-pub(super) struct LeaseClocks(Mutex<HashMap<i64, LeaseClock>>);
-
-struct LeaseClock {
-    renewals: i64,
-    since: Instant,
+/// The clocks of all leases, which run while this server leads.
+pub(super) struct Timekeeper {
+    handle: Handle,
+    state: LocalStore,
+    /// The term in which the clocks run, and the clocks. The store is read under this lock, so the clocks never see it
+    /// go back in time.
+    running: Mutex<Option<(i64, Clocks)>>,
+    /// A signal that a query is waiting for the clocks to start.
+    queried: Notify,
 }
 
-impl LeaseClock {
-    fn remaining(&self, ttl: i64) -> Duration {
-        Duration::from_secs(ttl.unsigned_abs()).saturating_sub(self.since.elapsed())
-    }
-}
-
-impl LeaseClocks {
-    /// Returns the time until `lease` expires. If this server has not started timing the lease yet, returns the full
-    /// `ttl`, which is given in seconds.
-    pub(super) fn remaining(&self, lease: i64, ttl: i64) -> Duration {
-        self.0.lock().get(&lease).map_or(Duration::from_secs(ttl.unsigned_abs()), |clock| clock.remaining(ttl))
+impl Timekeeper {
+    pub(super) fn new(handle: Handle, state: LocalStore) -> Self {
+        Self { handle, state, running: Mutex::default(), queried: Notify::new() }
     }
 
-    /// Brings this server's expiry timers up to date with the replicated `leases`. Restarts the timer of each new or
-    /// renewed lease, and removes the timers of leases that no longer exist.
-    fn update(&self, leases: &Function<i64, Lease>) {
-        let mut clocks = self.0.lock();
-        clocks.retain(|lease, _| leases.get(lease).is_some());
-        for (id, lease) in leases.iter() {
-            let renewals = lease.renewals;
-            let clock = clocks.entry(id).or_insert_with(|| LeaseClock { renewals, since: Instant::now() });
-            if clock.renewals != renewals {
-                *clock = LeaseClock { renewals, since: Instant::now() };
+    /// Answers a batch of queries, with one confirmation of leadership for all of them.
+    pub(super) async fn answer(&self, queries: &[Query]) -> Vec<Answer> {
+        let term = self.handle.term();
+        if self.leads(term) {
+            // Renew at once too, so that the time for the confirmation does not count against the leases.
+            self.evaluate(term, queries);
+            if self.confirm(term).await {
+                return self.evaluate(term, queries);
             }
         }
+        vec![Answer::Undecided; queries.len()]
     }
-}
 
-/// Runs the background task that expires etcd leases, and never returns. Every server times the leases, but only the
-/// leader expires those whose TTL has passed.
-pub(super) async fn run(service: EtcdService) {
-    let mut state = service.state.clone();
-    let mut term = 0;
-    loop {
-        if service.handle.term() != term {
-            term = service.handle.term();
-            service.clocks.0.lock().clear();
-        }
-        let leases = state.now().leases;
-        service.clocks.update(&leases);
-        let (mut expired, mut next) = (Vec::new(), MAX_SLEEP);
-        for (id, lease) in leases.iter() {
-            match service.clocks.remaining(id, lease.ttl) {
-                Duration::ZERO => {
-                    expired.push(Action::Expire { lease: id, renewals: lease.renewals, grant: lease.grant })
+    fn evaluate(&self, term: i64, queries: &[Query]) -> Vec<Answer> {
+        let mut running = self.running.lock();
+        let (leases, now) = (self.state.now().leases, host::now());
+        let mut clocks = running.as_mut().filter(|(since, _)| *since == term).map(|(_, clocks)| clocks);
+        let answer = |query: &Query| {
+            let (Query::Renew(id) | Query::Inspect(id)) = *query;
+            let Some(lease) = leases.get(&id) else { return Answer::Gone };
+            let remaining = match (&mut clocks, query) {
+                (Some(clocks), Query::Renew(_)) => clocks.renew(id, lease, now).then_some(lease.ttl),
+                (Some(clocks), Query::Inspect(_)) => Some(clocks.remaining(id, lease, now).as_secs() as i64),
+                (None, _) => {
+                    self.queried.notify_one();
+                    None
                 }
-                left => next = next.min(left),
+            };
+            remaining.map_or(Answer::Undecided, |remaining| Answer::Alive { granted: lease.ttl, remaining })
+        };
+        queries.iter().map(answer).collect()
+    }
+
+    fn leads(&self, term: i64) -> bool {
+        self.handle.leader() == Some(self.handle.id) && self.handle.term() == term
+    }
+
+    /// Returns `true` if a quorum still follows this server in `term`. The local store is then up to date.
+    async fn confirm(&self, term: i64) -> bool {
+        self.handle.read_barrier().await.is_ok() && self.leads(term)
+    }
+
+    /// Keeps the clocks whenever this server leads. Returns when the server stops.
+    pub(super) async fn run(&self) {
+        let mut leadership = self.handle.leadership();
+        loop {
+            let (leader, term) = {
+                let current = leadership.borrow_and_update();
+                (current.leader, current.term)
+            };
+            tokio::select! {
+                biased;
+                changed = leadership.changed() => if changed.is_err() { return },
+                () = self.lead(term), if leader == Some(self.handle.id) => {}
             }
+            *self.running.lock() = None;
         }
-        if !expired.is_empty() && service.handle.leader() == Some(service.handle.id) {
-            next = next.min(RETRY_DELAY);
-            // Confirm leadership first. A leader without a quorum has kept clients from renewing, so their leases
-            // restart.
-            if service.linearizable_store().await.is_err() || service.handle.term() != term {
-                service.clocks.0.lock().clear();
+    }
+
+    /// Starts the clocks and expires leases, starting over whenever the quorum is in doubt. Never returns.
+    async fn lead(&self, term: i64) {
+        let mut state = self.state.clone();
+        loop {
+            // A cluster without leases needs no epoch.
+            if state.now().leases.is_empty() {
+                state.changed().await;
+            } else if let Some(epoch) = self.advance_epoch(term).await {
+                *self.running.lock() = Some((term, Clocks::default()));
+                self.expire_overdue(term, epoch).await;
+                *self.running.lock() = None;
+            }
+            let _ = host::timeout(PRECISION, self.queried.notified()).await;
+        }
+    }
+
+    /// Invalidates all earlier `Expire` commands. Returns the new epoch, or `None` if that failed.
+    async fn advance_epoch(&self, term: i64) -> Option<i64> {
+        self.confirm(term).await.then_some(())?;
+        let (name, value) = (Str::literal(EPOCH), Blob::new(term.to_string().into()));
+        let action = Action::SetMeta { name: name.clone(), version: epoch(&self.state.now()), value: value.clone() };
+        self.handle.run(store::single(action)).await.ok().filter(|outcome| outcome.failure == Failure::None)?;
+        self.state.now().meta.get(&name).filter(|entry| entry.value == value).map(|entry| entry.version)
+    }
+
+    /// Expires each lease that reaches its deadline. Returns if leadership cannot be confirmed or the epoch has ended.
+    async fn expire_overdue(&self, term: i64, epoch: i64) {
+        let mut state = self.state.clone();
+        let (mut searched, mut search_at) = (None, host::now());
+        loop {
+            let mut wake_at = host::now() + MAX_SLEEP;
+            let found = self.with_clocks(|clocks, store, now| {
+                // Each grant changes the serial number.
+                if searched != Some(store.serial) && now >= search_at {
+                    clocks.synchronize(&store.leases, now);
+                    searched = Some(store.serial);
+                    search_at = now + SEARCH_PAUSE * u32::try_from(store.leases.len()).unwrap_or(u32::MAX);
+                }
+                if searched != Some(store.serial) {
+                    wake_at = search_at;
+                }
+                wake_at = clocks.next_deadline().map_or(wake_at, |deadline| deadline.min(wake_at));
+                (self::epoch(store) == epoch).then(|| clocks.next_deadline().is_some_and(|deadline| deadline <= now))
+            });
+            let Some(is_overdue) = found.flatten() else { return };
+            if !is_overdue {
+                let _ = host::timeout(wake_at.saturating_duration_since(host::now()), state.changed()).await;
+                host::sleep(PRECISION).await;
                 continue;
             }
-            let expire = |action| async { drop(service.run(action).await) };
-            stream::iter(expired).for_each_concurrent(MAX_CONCURRENT_EXPIRIES, expire).await;
+            // Without a quorum, clients have been unable to renew.
+            if !self.confirm(term).await {
+                return;
+            }
+            let commands = self.with_clocks(|clocks, store, now| {
+                let overdue = std::iter::from_fn(|| clocks.take_overdue(&store.leases, now)).take(MAX_EXPIRIES);
+                overdue
+                    .map(|(id, lease)| (id, Action::Expire { lease: id, renewals: lease.renewals, grant: lease.grant }))
+                    .collect::<Vec<_>>()
+            });
+            join_all(commands.into_iter().flatten().map(|(id, action)| self.expire(id, action, epoch))).await;
         }
-        let changed = async {
-            state.changed().await;
-            host::sleep(PRECISION).await;
-        };
-        let _ = host::timeout(next.max(PRECISION), changed).await;
     }
+
+    /// Submits the `Expire` action for the lease `id` until it has an outcome.
+    async fn expire(&self, id: i64, action: Action, epoch: i64) {
+        let guards = Seq::from([Guard { name: Str::literal(EPOCH), version: epoch }]);
+        let command = Command { guards, ..store::single(action) };
+        while self.handle.run(command.clone()).await.is_err() {
+            host::sleep(PRECISION).await;
+        }
+        self.with_clocks(|clocks, _, _| clocks.forget(id));
+    }
+
+    fn with_clocks<T>(&self, act: impl FnOnce(&mut Clocks, &Store, Instant) -> T) -> Option<T> {
+        self.running.lock().as_mut().map(|(_, clocks)| act(clocks, &self.state.now(), host::now()))
+    }
+}
+
+fn epoch(store: &Store) -> i64 {
+    store.meta.get(&Str::literal(EPOCH)).map_or(0, |entry| entry.version)
 }

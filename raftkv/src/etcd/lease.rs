@@ -1,31 +1,31 @@
-//! etcd's Lease service. Grants, renewals and revocations are replicated commands, like all other writes.
+//! etcd's Lease service. Grants and revocations are replicated commands. Renewals and TTL queries go to the leader,
+//! which keeps the clocks.
+
+mod relay;
 
 use std::pin::Pin;
-use std::time::Duration;
 
-use futures_util::{Stream, StreamExt};
+use futures_util::{stream, Stream, StreamExt};
 use mpcal_runtime::host;
 use tonic::{Request, Response, Status, Streaming};
 
+pub(super) use self::relay::Relay;
+use self::relay::MAX_QUERIES;
 use super::api::{
     lease_server, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
-use super::error::{TIMED_OUT, TTL_TOO_LARGE};
+use super::error::TTL_TOO_LARGE;
+use super::expiry::MAX_TTL;
 use super::kv::succeeded;
 use super::EtcdService;
-use crate::raft::{Action, Failure, Lease};
+use crate::handle::leases::{Answer, Query};
+use crate::raft::Action;
 use crate::state;
 
-/// The minimum time to live (TTL) of a lease, in seconds. A shorter requested TTL is raised to this value, so that a
-/// lease lasts longer than a leader election takes.
+/// The minimum TTL of a lease in seconds, which is etcd's with its default election timeout.
 const MIN_TTL: i64 = 2;
-/// The maximum TTL of a lease, in seconds, as in etcd.
-const MAX_TTL: i64 = 9_000_000_000;
-/// The time that a lookup of a lease waits for that lease to be replicated to this server. The wait is needed because a
-/// follower normally lags the leader by one heartbeat.
-const REPLICATION_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[tonic::async_trait]
 impl lease_server::Lease for EtcdService {
@@ -36,7 +36,9 @@ impl lease_server::Lease for EtcdService {
         if ttl > MAX_TTL {
             return Err(TTL_TOO_LARGE.into());
         }
-        let ttl = ttl.max(MIN_TTL);
+        // A lease must outlast an election.
+        let election = (1.5 * self.settings.consensus.election_timeout.as_secs_f64()).ceil() as i64;
+        let ttl = ttl.max(MIN_TTL).max(election);
         let id = match id {
             0 => (host::unique()? >> 1).max(1) as i64,
             id => id,
@@ -58,12 +60,7 @@ impl lease_server::Lease for EtcdService {
         &self,
         request: Request<Streaming<LeaseKeepAliveRequest>>,
     ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
-        let service = self.clone();
-        let responses = request.into_inner().then(move |request| {
-            let service = service.clone();
-            async move { service.renew(request?.id).await }
-        });
-        Ok(Response::new(Box::pin(responses)))
+        Ok(Response::new(self.keep_alive(request.into_inner())))
     }
 
     async fn lease_time_to_live(
@@ -71,17 +68,17 @@ impl lease_server::Lease for EtcdService {
         request: Request<LeaseTimeToLiveRequest>,
     ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
         let LeaseTimeToLiveRequest { id, keys } = request.into_inner();
-        let header = Some(self.header(state::revision(&self.linearizable_store().await?)));
-        let response = match self.lease(id).await {
-            Some(lease) => LeaseTimeToLiveResponse {
-                header,
-                id,
-                ttl: self.clocks.remaining(id, lease.ttl).as_secs() as i64,
-                granted_ttl: lease.ttl,
-                keys: lease.keys.iter().filter(|_| keys).map(|key| (**key).clone()).collect(),
-            },
-            None => LeaseTimeToLiveResponse { header, id, ttl: -1, ..LeaseTimeToLiveResponse::default() },
-        };
+        let store = self.linearizable_store().await?;
+        let header = Some(self.header(state::revision(&store)));
+        let mut response = LeaseTimeToLiveResponse { header, id, ttl: -1, ..LeaseTimeToLiveResponse::default() };
+        if let Some(lease) = store.leases.get(&id) {
+            if let [Answer::Alive { granted, remaining }] = self.leases.ask(&[Query::Inspect(id)]).await?[..] {
+                (response.granted_ttl, response.ttl) = (granted, remaining);
+                if keys {
+                    response.keys = lease.keys.iter().map(|key| (**key).clone()).collect();
+                }
+            }
+        }
         Ok(Response::new(response))
     }
 
@@ -94,18 +91,37 @@ impl lease_server::Lease for EtcdService {
 }
 
 impl EtcdService {
-    async fn renew(&self, id: i64) -> Result<LeaseKeepAliveResponse, Status> {
-        let outcome = self.run(Action::Renew { lease: id }).await?;
-        // A TTL of 0 tells the client that the lease is gone. A lease that has not been replicated here yet is a
-        // timeout instead.
-        let ttl = if outcome.failure == Failure::None { self.lease(id).await.ok_or(TIMED_OUT)?.ttl } else { 0 };
-        Ok(LeaseKeepAliveResponse { header: Some(self.header(outcome.revision)), id, ttl })
+    /// Answers a stream of renewals in order. The requests that have arrived together are renewed as one batch.
+    pub(super) fn keep_alive(
+        &self,
+        requests: impl Stream<Item = Result<LeaseKeepAliveRequest, Status>> + Send + 'static,
+    ) -> Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>> {
+        let service = self.clone();
+        let batches = requests.ready_chunks(MAX_QUERIES).then(move |requests| {
+            let service = service.clone();
+            async move { stream::iter(service.renew(requests).await) }
+        });
+        Box::pin(batches.flatten())
     }
 
-    /// Looks up the lease `id` in this server's copy of the store. That copy may lag behind the leader's, so this waits
-    /// up to `REPLICATION_TIMEOUT` for the lease to appear. Returns `None` on timeout.
-    async fn lease(&self, id: i64) -> Option<Lease> {
-        let found = self.state.until(|store| store.leases.get(&id).cloned());
-        host::timeout(REPLICATION_TIMEOUT, found).await.ok()
+    /// Returns the responses to `requests`, up to and including the first error.
+    async fn renew(
+        &self,
+        requests: Vec<Result<LeaseKeepAliveRequest, Status>>,
+    ) -> Vec<Result<LeaseKeepAliveResponse, Status>> {
+        let ids: Vec<i64> = requests.iter().map_while(|request| Some(request.as_ref().ok()?.id)).collect();
+        let queries: Vec<_> = ids.iter().copied().map(Query::Renew).collect();
+        let answers = match self.leases.ask(&queries).await {
+            Ok(answers) => answers,
+            Err(error) => return vec![Err(error.into())],
+        };
+        let header = Some(self.header(state::revision(&self.state.now())));
+        let respond = |(id, answer)| match answer {
+            Answer::Alive { granted, .. } => Ok(LeaseKeepAliveResponse { header, id, ttl: granted }),
+            // A TTL of 0 tells the client that the lease is gone.
+            Answer::Gone | Answer::Undecided => Ok(LeaseKeepAliveResponse { header, id, ttl: 0 }),
+        };
+        let failure = requests.into_iter().find_map(Result::err);
+        ids.into_iter().zip(answers).map(respond).chain(failure.map(Err)).collect()
     }
 }

@@ -54,13 +54,15 @@ pub struct InitialMember {
     pub peers: Address,
     /// The address at which it offers raftkv's own protocol, if any.
     pub clients: Option<Address>,
+    /// `true` if its peer URL is an https URL, even if these settings have no certificates.
+    pub is_secure: bool,
 }
 
 impl InitialMember {
     /// Returns a member that has no fixed id and does not offer raftkv's own protocol.
     #[must_use]
     pub fn new(name: String, peers: Address) -> Self {
-        Self { name, id: None, peers, clients: None }
+        Self { name, id: None, peers, clients: None, is_secure: false }
     }
 }
 
