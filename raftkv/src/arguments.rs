@@ -165,6 +165,9 @@ pub(crate) enum Command {
         #[arg(long, value_name = "FILE", env = "RAFTKV_SECRET_FILE")]
         secret_file: PathBuf,
     },
+    /// Inspects, restores and imports backups
+    #[command(subcommand, after_help = crate::snapshot::EXAMPLES)]
+    Snapshot(crate::snapshot::Command),
     /// Prints a shell completion script
     Completions { shell: clap_complete::Shell },
     /// Measures throughput and latency

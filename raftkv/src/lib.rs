@@ -6,6 +6,7 @@
 
 #![warn(unnameable_types, unreachable_pub)]
 
+pub mod backup;
 pub mod client;
 pub mod cluster;
 mod compat;

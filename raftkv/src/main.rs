@@ -21,6 +21,7 @@ mod command;
 mod demo;
 mod serve;
 mod server_arguments;
+mod snapshot;
 mod transaction;
 
 use std::io::{self, Write};
@@ -87,6 +88,7 @@ async fn run(arguments: Arguments) -> Result<ExitCode> {
     match arguments.command.unwrap_or(Command::Demo(arguments.demo)) {
         Command::Demo(demo) => demo::run(demo).await?,
         Command::Server(server) => serve::run(&server).await?,
+        Command::Snapshot(command) => snapshot::run(command).await?,
         Command::Bench(bench) => bench::run(&bench).await?,
         Command::Get { key, connection } => return command::get(&connection, &key).await,
         Command::Put { key, value, connection } => command::put(&connection, &key, &value).await?,

@@ -1,0 +1,123 @@
+//! `raftkv snapshot restore`: creates the data directory of one member of a new cluster from a backup.
+
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{bail, ensure, Context, Result};
+use clap::Args;
+use raftkv::backup::{self, Reader};
+use raftkv::cluster;
+use raftkv::config::{self, Options};
+use raftkv::settings::ConsensusSettings;
+
+/// Options of `raftkv snapshot restore`. Those that `etcdutl` also has take their names from it.
+#[derive(Args)]
+pub(crate) struct Arguments {
+    /// The backup
+    file: PathBuf,
+    #[command(flatten)]
+    member: Member,
+    /// The cluster file, which replaces the options that describe the member
+    #[arg(long, value_name = "FILE", requires = "id", conflicts_with = "Member")]
+    config: Option<PathBuf>,
+    /// The id of the server to restore: its position in the cluster file, starting at 1
+    #[arg(long, requires = "config")]
+    id: Option<i64>,
+    /// A text that distinguishes the new cluster from others that are restored from the same backup
+    #[arg(long, value_name = "TEXT")]
+    initial_cluster_token: Option<String>,
+    /// The number to add to the revision, so that clients do not see a revision twice
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    bump_revision: u64,
+    /// Confirm that the revisions skipped by --bump-revision count as compacted
+    #[arg(long)]
+    mark_compacted: bool,
+    /// Accept a backup whose checksum is wrong
+    #[arg(long)]
+    skip_hash_check: bool,
+}
+
+/// The flags that describe a member as they do for `raftkv server`.
+#[derive(Args)]
+struct Member {
+    /// This member's name [default: default]
+    #[arg(long)]
+    name: Option<String>,
+    /// The data directory to create, which must be absent or empty [default: NAME.etcd]
+    #[arg(long, value_name = "DIRECTORY")]
+    data_dir: Option<String>,
+    /// The members of the new cluster [default: only this one]
+    #[arg(long, value_name = "NAME=URL,...")]
+    initial_cluster: Option<String>,
+    /// The URL at which the other members reach this one [default: http://localhost:2380]
+    #[arg(long, value_name = "URL")]
+    initial_advertise_peer_urls: Option<String>,
+}
+
+impl Arguments {
+    fn settings(&self) -> Result<ConsensusSettings> {
+        let Member { name, data_dir, initial_cluster, initial_advertise_peer_urls } = &self.member;
+        // A restore connects to no peer, and so needs none of the certificates that https URLs would require.
+        let plain = |urls: &Option<String>| urls.as_ref().map(|urls| urls.replace("https://", "http://"));
+        let mut options = Options::default();
+        for (flag, value) in [
+            ("name", name),
+            ("data-dir", data_dir),
+            ("initial-cluster", &plain(initial_cluster)),
+            ("initial-advertise-peer-urls", &plain(initial_advertise_peer_urls)),
+            ("initial-cluster-token", &self.initial_cluster_token),
+        ] {
+            value.iter().try_for_each(|value| options.set_flag(flag, value))?;
+        }
+        if let Some((path, id)) = self.config.as_ref().zip(self.id) {
+            return Ok(config::load_settings(path, id, &mut options)?.consensus);
+        }
+        if let Some(members) = initial_cluster {
+            // Nothing listens here, but a server with peers must name an address.
+            options.set_flag("listen-peer-urls", "http://localhost:2380")?;
+            let is_mixed = members.contains("https://") && members.contains("http://");
+            ensure!(!is_mixed, "--initial-cluster has both http and https URLs: use one scheme for all peers");
+        }
+        let mut settings = options.settings()?.consensus;
+        let is_secure = initial_cluster.iter().chain(initial_advertise_peer_urls).any(|urls| urls.contains("https://"));
+        settings.initial_cluster.iter_mut().for_each(|member| member.is_secure = is_secure);
+        Ok(settings)
+    }
+}
+
+pub(super) async fn run(arguments: &Arguments) -> Result<()> {
+    let bump = arguments.bump_revision;
+    ensure!((bump > 0) == arguments.mark_compacted, "--bump-revision and --mark-compacted must be given together");
+    let mut settings = arguments.settings()?;
+    let existed = check_empty(&settings.data)?;
+    let unreadable = || format!("cannot read {}", arguments.file.display());
+    let mut reader = Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
+    let store = backup::restore(&mut reader, bump).with_context(unreadable)?;
+    let (key_count, revision) = (store.keys.len(), store.compacted);
+    // Servers with different contents must never take each other for members of one cluster.
+    settings.token = format!("{} {} {revision}", settings.token, reader.checksum());
+    if let Err(error) = cluster::create_data_directory(&settings, store).await {
+        if !existed {
+            let _ = fs::remove_dir_all(&settings.data);
+        }
+        return Err(error);
+    }
+    say!("restored {key_count} keys at revision {revision} into {}", settings.data.display());
+    Ok(())
+}
+
+/// Fails unless `directory` is absent or empty. Returns `true` if it exists.
+fn check_empty(directory: &Path) -> Result<bool> {
+    match fs::read_dir(directory) {
+        Ok(mut entries) => {
+            // A new file system has this entry at its root.
+            if entries.any(|entry| !entry.is_ok_and(|entry| entry.file_name() == "lost+found")) {
+                bail!("{} is not empty: move it away, or choose another directory", directory.display());
+            }
+            Ok(true)
+        }
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error).with_context(|| format!("cannot use {} as the data directory", directory.display())),
+    }
+}

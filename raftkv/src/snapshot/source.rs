@@ -1,0 +1,185 @@
+//! The connection to the etcd from which `raftkv snapshot import` reads, with TLS and a user.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{anyhow, bail, ensure, Context, Result};
+use clap::Args;
+use hyper_util::rt::TokioIo;
+use mpcal_runtime::host::{self, Address, Duplex};
+use raftkv::etcd::api::auth_client::AuthClient;
+use raftkv::etcd::api::kv_client::KvClient;
+use raftkv::etcd::api::lease_client::LeaseClient;
+use raftkv::etcd::api::AuthenticateRequest;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{ClientConfig, RootCertStore};
+use tokio_rustls::TlsConnector;
+use tonic::metadata::AsciiMetadataValue;
+use tonic::service::interceptor::InterceptedService;
+use tonic::service::Interceptor;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Code, Request, Status};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The options that say how to reach an etcd. Those that `etcdctl` also has take their names from it.
+#[derive(Args)]
+#[group(id = "source")]
+pub(crate) struct Arguments {
+    /// The client URL of one member of the etcd cluster
+    #[arg(long, value_name = "URL")]
+    from: String,
+    /// The certificate of the authority that signed etcd's certificate; required for an https URL
+    #[arg(long, value_name = "FILE")]
+    cacert: Option<PathBuf>,
+    /// The client certificate to present
+    #[arg(long, value_name = "FILE", requires = "key")]
+    cert: Option<PathBuf>,
+    /// The private key of the client certificate
+    #[arg(long, value_name = "FILE", requires = "cert")]
+    key: Option<PathBuf>,
+    /// The user, who must be allowed to read all keys
+    #[arg(long, value_name = "NAME[:PASSWORD]")]
+    user: Option<String>,
+    /// The user's password
+    #[arg(long, env = "ETCDCTL_PASSWORD", hide_env_values = true)]
+    password: Option<String>,
+}
+
+impl Arguments {
+    pub(super) fn has_user(&self) -> bool {
+        self.user.is_some()
+    }
+
+    /// Returns the TLS settings, or `None` for a URL without TLS.
+    fn tls(&self) -> Result<Option<TlsConnector>> {
+        if !self.from.starts_with("https://") {
+            ensure!(self.cacert.is_none() && self.cert.is_none(), "--cacert and --cert need an https URL in --from");
+            return Ok(None);
+        }
+        let Some(authority) = &self.cacert else { bail!("an https URL needs --cacert") };
+        let mut roots = RootCertStore::empty();
+        for root in certificates(authority)? {
+            roots.add(root).with_context(|| format!("invalid certificate in {}", authority.display()))?;
+        }
+        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
+        let mut config = match self.cert.as_ref().zip(self.key.as_ref()) {
+            Some((certificate, key)) => {
+                let context = || format!("cannot use the private key {}", key.display());
+                let private = PrivateKeyDer::from_pem_file(key).with_context(context)?;
+                builder.with_client_auth_cert(certificates(certificate)?, private).with_context(context)?
+            }
+            None => builder.with_no_client_auth(),
+        };
+        config.alpn_protocols = vec![b"h2".to_vec()];
+        Ok(Some(Arc::new(config).into()))
+    }
+
+    fn credentials(&self) -> Result<Option<AuthenticateRequest>> {
+        let Some(user) = &self.user else { return Ok(None) };
+        let pair = self.password.as_deref().map(|password| (user.as_str(), password)).or(user.split_once(':'));
+        let (name, password) = pair.context("--user needs a password: add --password or set ETCDCTL_PASSWORD")?;
+        Ok(Some(AuthenticateRequest { name: name.to_owned(), password: password.to_owned() }))
+    }
+}
+
+fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>> {
+    let all: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
+    let all = all.with_context(|| format!("cannot read {}", path.display()))?;
+    ensure!(!all.is_empty(), "{} contains no certificate in PEM format", path.display());
+    Ok(all)
+}
+
+/// A connection to an etcd.
+pub(super) struct Source(InterceptedService<Channel, Token>);
+
+/// The token that each request carries, if there is a user.
+#[derive(Clone)]
+pub(super) struct Token(Option<AsciiMetadataValue>);
+
+impl Interceptor for Token {
+    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        if let Some(token) = &self.0 {
+            request.metadata_mut().insert("token", token.clone());
+        }
+        Ok(request)
+    }
+}
+
+impl Source {
+    pub(super) async fn connect(arguments: &Arguments) -> Result<Self> {
+        let url = &arguments.from;
+        let authority =
+            url.strip_prefix("https://").or(url.strip_prefix("http://")).unwrap_or(url).trim_end_matches('/');
+        ensure!(!authority.contains(['/', ',']), "invalid --from `{url}`: give one URL, such as http://127.0.0.1:2379");
+        let address: Address = authority.parse().context("invalid --from")?;
+        let (tls, credentials) = (arguments.tls()?, arguments.credentials()?);
+        let endpoint = Endpoint::from_shared(format!("http://{authority}"))?.timeout(REQUEST_TIMEOUT);
+        let endpoint = endpoint.http2_keep_alive_interval(REQUEST_TIMEOUT / 4).keep_alive_timeout(REQUEST_TIMEOUT / 4);
+        let channel = host::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(Connector { address, tls })).await;
+        let channel = channel.map_err(anyhow::Error::from).and_then(|channel| Ok(channel?));
+        let channel = channel.map_err(|error| anyhow!("cannot connect to {url}: {}", error.root_cause()))?;
+        let mut token = None;
+        if let Some(credentials) = credentials {
+            let response = AuthClient::new(channel.clone()).authenticate(credentials).await.map_err(explain)?;
+            token = Some(response.into_inner().token.parse().context("etcd has sent a malformed token")?);
+        }
+        Ok(Self(InterceptedService::new(channel, Token(token))))
+    }
+
+    pub(super) fn kv(&self) -> KvClient<InterceptedService<Channel, Token>> {
+        KvClient::new(self.0.clone()).max_decoding_message_size(usize::MAX)
+    }
+
+    pub(super) fn leases(&self) -> LeaseClient<InterceptedService<Channel, Token>> {
+        LeaseClient::new(self.0.clone()).max_decoding_message_size(usize::MAX)
+    }
+}
+
+/// The service through which tonic opens its connections.
+#[derive(Clone)]
+struct Connector {
+    address: Address,
+    tls: Option<TlsConnector>,
+}
+
+impl tonic::codegen::Service<tonic::transport::Uri> for Connector {
+    type Response = TokioIo<Box<dyn Duplex>>;
+    type Error = io::Error;
+    type Future = host::Boxed<io::Result<Self::Response>>;
+
+    fn poll_ready(&mut self, _: &mut std::task::Context<'_>) -> std::task::Poll<io::Result<()>> {
+        std::task::Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, _: tonic::transport::Uri) -> Self::Future {
+        let Self { address, tls } = self.clone();
+        Box::pin(async move {
+            let stream = address.connect().await?;
+            let stream: Box<dyn Duplex> = match tls {
+                Some(tls) => Box::new(
+                    tls.connect(ServerName::try_from(address.host()).map_err(io::Error::other)?, stream).await?,
+                ),
+                None => Box::new(stream),
+            };
+            Ok(TokioIo::new(stream))
+        })
+    }
+}
+
+/// Converts the failure of a request to an error with a next step.
+pub(super) fn explain(status: Status) -> anyhow::Error {
+    let help = match status.code() {
+        Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument => {
+            "name a user who may read all keys with --user"
+        }
+        Code::FailedPrecondition => "check whether etcd needs --user",
+        _ => "check the URL's scheme, and whether etcd needs --cert and --key",
+    };
+    anyhow!("the request to etcd failed: {}; {help}", status.message())
+}
