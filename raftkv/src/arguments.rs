@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     pub demo: Demo,
 
-    /// Talk to older servers and clients, which do not authenticate their frames, during a rolling upgrade
+    /// Talk to older clients or servers, which do not authenticate their frames
     #[arg(long, global = true)]
     pub allow_wire_5: bool,
 }

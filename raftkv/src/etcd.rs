@@ -76,8 +76,7 @@ pub const VERSION: &str = "3.5.24";
 /// The cluster version that goes with [`VERSION`].
 const CLUSTER_VERSION: &str = "3.5.0";
 
-/// A guard for the background tasks behind one server's etcd API. One task expires leases. Another accepts etcd
-/// clients, if the server has a listener for them. Dropping the guard stops both tasks.
+/// A guard for the background tasks and the listeners of one server's etcd API. Dropping the guard stops them.
 pub struct EtcdGateway {
     _tasks: JoinSet<()>,
 }

@@ -25,6 +25,11 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
         None => options.settings()?,
     };
     options.notices().iter().for_each(|notice| tracing::warn!("{notice}"));
+    for (variable, _) in env::vars_os().filter(|_| arguments.config.is_some()) {
+        if variable.as_encoded_bytes().starts_with(b"ETCD_") {
+            tracing::warn!("{} has no effect with a cluster file: use a flag or [options]", variable.display());
+        }
+    }
     settings.consensus.step_log.clone_from(&arguments.step_log);
     fit_descriptor_limit(&mut settings);
     record_metrics(&mut settings, arguments.metrics_address())?;

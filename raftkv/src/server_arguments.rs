@@ -64,7 +64,7 @@ impl Args for Flags {
     fn augment_args(command: clap::Command) -> clap::Command {
         command.args(specs().map(|option| {
             let flag = Arg::new(option.name).long(option.name).value_name(option.value).action(ArgAction::Append);
-            let flag = flag.help(option.help).hide(!option.has_effect()).help_heading("Options as in etcd");
+            let flag = flag.help(option.help).hide(!option.has_effect()).help_heading("Server options");
             match option.value {
                 "BOOL" => flag.num_args(0..=1).require_equals(true).default_missing_value("true"),
                 _ => flag.allow_negative_numbers(true),

@@ -1,5 +1,6 @@
 //! The conversion of [`Options`] to a server's [`Settings`], with etcd's syntax and defaults.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -51,7 +52,7 @@ impl Options {
     pub fn settings(&mut self) -> Result<Settings> {
         let mut settings = Settings::new(self.consensus()?);
         let clients = self.parse("listen-client-urls", urls)?.map_or_else(|| urls(CLIENT_URL), Ok)?;
-        self.apply(&mut settings, &clients, &clients)?;
+        self.apply(&mut settings, &clients.iter().map(bindable).collect::<Vec<_>>(), &clients)?;
         Ok(settings)
     }
 
@@ -87,7 +88,7 @@ impl Options {
                 || members.iter().all(|(_, url)| is_loopback(&url.address)),
             "the other members cannot reach the default peer URL {PEER_URL}: set --listen-peer-urls"
         );
-        let mut settings = ConsensusSettings::single(name, data, listen.address.clone());
+        let mut settings = ConsensusSettings::single(name, data, bindable(&listen).address);
         settings.initial_cluster =
             members.into_iter().map(|(name, url)| InitialMember::new(name, url.address)).collect();
         settings.tls = self.peer_tls(listen.is_secure)?;
@@ -205,6 +206,7 @@ impl Options {
 
     fn listeners(&mut self, clients: &[Url]) -> Result<Vec<ClientListener>> {
         let (tls, monitoring) = (self.client_tls()?, self.parse("listen-metrics-urls", urls)?.unwrap_or_default());
+        let monitoring: Vec<_> = monitoring.iter().map(bindable).collect();
         for url in clients.iter().filter(|url| tls.is_some() && !url.is_secure) {
             self.notice(format!("{url} is not https, so it has neither encryption nor client certificates"));
         }
@@ -273,6 +275,15 @@ fn urls(text: &str) -> Result<Vec<Url>> {
 fn only_url(text: &str) -> Result<Url> {
     ensure!(!text.contains(','), "a member has only one peer URL; to listen on all interfaces, use the host 0.0.0.0");
     url(text)
+}
+
+/// Returns the URL to bind for `url`. As in Go, `localhost` is 127.0.0.1 even if the resolver prefers `::1`, because
+/// that is where `etcdctl` connects by default.
+fn bindable(url: &Url) -> Url {
+    match url.address.host() == "localhost" {
+        true => Url { address: SocketAddr::from((Ipv4Addr::LOCALHOST, url.address.port())).into(), ..*url },
+        false => url.clone(),
+    }
 }
 
 /// Returns a URL at which a listener on `url` can be reached.

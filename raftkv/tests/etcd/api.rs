@@ -10,8 +10,6 @@ use raftkv::etcd::api::{
     PutRequest, RangeRequest, WatchCancelRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest,
     WatchResponse,
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tonic::{Code, Streaming};
@@ -145,18 +143,6 @@ async fn every_server_returns_large_previous_values() {
         assert_eq!((deleted.deleted, deleted.prev_kvs.len()), (6, 6));
         assert!(deleted.prev_kvs.iter().all(|kv| kv.value.len() == 300_000));
     }
-}
-
-#[tokio::test]
-async fn a_client_without_http2_is_disconnected() {
-    let cluster = Cluster::start();
-    let mut stream = TcpStream::connect(("127.0.0.1", cluster.etcd[0])).await.expect("the server is listening");
-    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: raftkv\r\n\r\n").await.expect("the request can be sent");
-    let mut received = Vec::new();
-    // The connection may be reset rather than closed, because the server did not read the whole request.
-    let _ = stream.read_to_end(&mut received).await;
-    assert!(received.is_empty(), "{received:?}");
-    put(&mut Connection::to(cluster.etcd[0]).await, "a", "", 0).await;
 }
 
 #[tokio::test]

@@ -34,7 +34,8 @@ fn check_error(result: anyhow::Result<Settings>, expected: &str) {
 fn without_options_a_server_is_alone_on_etcds_ports() {
     let settings = flags("").unwrap();
     assert_eq!(settings.api.advertised_urls, ["http://localhost:2379"]);
-    assert_eq!(settings.consensus.listen_peers.to_string(), "localhost:2380");
+    assert_eq!(settings.consensus.listen_peers.to_string(), "127.0.0.1:2380");
+    assert_eq!(settings.api.listeners[0].address.to_string(), "127.0.0.1:2379");
     assert_eq!((settings.consensus.initial_cluster.len(), settings.consensus.data.to_str()), (1, Some("default.etcd")));
     assert_eq!(settings.exposures(false), [""; 0]);
 }
@@ -70,7 +71,7 @@ fn a_wrong_option_is_refused_by_name() {
         ("auto-compaction-retention=99999999999999999999", "--auto-compaction-retention"),
         ("listen-client-urls=unix://socket:0", "write `http://HOST:PORT`"),
         ("listen-client-urls=https://localhost:2379", "needs --cert-file"),
-        ("listen-client-urls=http://localhost:2380", "listen on localhost:2380 twice"),
+        ("listen-client-urls=http://localhost:2380", "listen on 127.0.0.1:2380 twice"),
         ("client-cert-auth=true", "needs --trusted-ca-file"),
         ("listen-peer-urls=https://localhost:2380", "need --peer-cert-file"),
         ("peer-client-cert-auth=true", "needs https peer URLs"),

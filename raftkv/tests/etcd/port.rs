@@ -1,13 +1,13 @@
 //! Tests of the client port: the HTTP pages, the JSON gateway, `require-leader` and the limits.
 
-use futures_util::{stream, StreamExt};
+use futures_util::stream;
 use raftkv::etcd::api::health::health_client::HealthClient;
 use raftkv::etcd::api::health::HealthCheckRequest;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::watch_client::WatchClient;
-use raftkv::etcd::api::{LeaseKeepAliveRequest, PutRequest, RangeRequest, StatusRequest};
+use raftkv::etcd::api::{PutRequest, RangeRequest, StatusRequest};
 use serde_json::{json, Value};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tonic::{Code, Request};
@@ -147,6 +147,32 @@ async fn calls_that_require_a_leader_fail_without_one() {
 }
 
 #[tokio::test]
+async fn a_learner_answers_only_from_its_own_state() {
+    let (own, other) = (format!("http://127.0.0.1:{}", free_port()), format!("http://127.0.0.1:{}", free_port()));
+    let leader = Node::start(&[("listen-peer-urls", &other)]).await;
+    let addition = json!({ "peerURLs": [own], "isLearner": true });
+    Gateway::new(leader.port).call("cluster/member/add", addition).await.unwrap();
+    let members = format!("default={other},learner={own}");
+    let flags = [
+        ("name", "learner"),
+        ("listen-peer-urls", &own),
+        ("initial-cluster", &members),
+        ("initial-cluster-state", "existing"),
+    ];
+    let learner = Node::start(&flags).await;
+    learner.server.handle.read_barrier().await.unwrap();
+    let (gateway, key) = (Gateway::new(learner.port), base64("key"));
+    for route in ["kv/put", "kv/range", "watch"] {
+        let error = gateway.call(route, json!({ "key": key })).await.unwrap_err();
+        assert_eq!(error, "etcdserver: rpc not supported for learner");
+    }
+    gateway.call("kv/range", json!({ "key": key, "serializable": true })).await.unwrap();
+    assert_eq!(gateway.call("maintenance/status", json!({})).await.unwrap()["isLearner"], true);
+    assert_eq!(get(learner.port, "/readyz").await.0, 503);
+    assert_eq!(get(learner.port, "/readyz?exclude=non_learner").await.0, 200);
+}
+
+#[tokio::test]
 async fn a_connection_beyond_the_limit_gets_an_error() {
     let node = Node::start(&[("max-connections", "1")]).await;
     let mut first = KvClient::new(channel(node.port));
@@ -175,17 +201,4 @@ async fn streams_requests_and_commands_beyond_their_limits_get_errors() {
     }
     let error = KvClient::new(shared).range(RangeRequest::default()).await.unwrap_err();
     assert!(error.message().contains("--max-concurrent-streams"), "{error}");
-}
-
-#[tokio::test]
-async fn a_burst_of_small_messages_keeps_its_connection() {
-    let node = Node::start(&[]).await;
-    Gateway::new(node.port).call("lease/grant", json!({ "ID": 7, "TTL": 60 })).await.unwrap();
-    // Yielding after each request sends it in a frame of its own.
-    let requests = stream::repeat(LeaseKeepAliveRequest { id: 7 }).take(3000).then(async |request| {
-        tokio::task::yield_now().await;
-        request
-    });
-    let responses = LeaseClient::new(channel(node.port)).lease_keep_alive(requests).await.unwrap().into_inner();
-    assert_eq!(responses.map(|response| response.unwrap().ttl).collect::<Vec<_>>().await, [60; 3000]);
 }

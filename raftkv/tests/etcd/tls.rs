@@ -57,7 +57,7 @@ async fn a_client_certificate_admits_its_holder_as_the_user_that_it_names() {
         fs::write(directory.path().join(name), text).unwrap();
         directory.path().join(name).to_str().unwrap().to_owned()
     };
-    let (certificate, key) = authority.issue("server");
+    let (certificate, key) = Authority::new().issue("server");
     let flags = [
         ("cert-file", &*file("server.pem", certificate.pem())),
         ("key-file", &*file("server.key", key.serialize_pem())),
@@ -69,6 +69,10 @@ async fn a_client_certificate_admits_its_holder_as_the_user_that_it_names() {
     let flags = flags.each_ref().map(|(name, value)| (*name, value.as_str()));
     let node = Node::launch("https", &flags).await;
     node.wait_for_leader().await;
+    // Clients trust only the renewed certificate, which the server must pick up while it runs.
+    let (certificate, key) = authority.issue("server");
+    file("server.pem", certificate.pem());
+    file("server.key", key.serialize_pem());
     let put = json!({ "key": base64("key") });
     assert_eq!(exchange(connect(node.port).await, &json_request("kv/put", "", &put.to_string())).await.0, 0);
     assert_eq!(authority.call(node.port, None, "kv/put", put.clone()).await, 0);

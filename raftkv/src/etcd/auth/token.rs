@@ -55,7 +55,11 @@ pub(super) struct TokenUses(Mutex<HashMap<Signature, Duration>>);
 impl TokenUses {
     /// Records a use of a token. Returns `false` instead if it has been unused for `ttl`, unless it `is_in_use`.
     pub(super) fn renew(&self, token: Signature, claims: &Claims, ttl: Duration, is_in_use: bool) -> bool {
-        let (now, mut uses) = (now(), self.0.lock());
+        self.renew_at(now(), token, claims, ttl, is_in_use)
+    }
+
+    fn renew_at(&self, now: Duration, token: Signature, claims: &Claims, ttl: Duration, is_in_use: bool) -> bool {
+        let mut uses = self.0.lock();
         let is_recent = |used_at: &Duration| now.saturating_sub(*used_at) < ttl;
         if !is_in_use && !is_recent(&claims.issued_at) && !uses.get(&token).is_some_and(is_recent) {
             return false;
@@ -82,4 +86,20 @@ pub fn bootstrap_password(secret: &Secret) -> String {
 pub(super) fn is_bootstrap_password(password: &str, secret: &Secret) -> bool {
     let expected = secret.sign(&[PASSWORD_PURPOSE, bootstrap_password(secret).as_bytes()]);
     secret.verify(&[PASSWORD_PURPOSE, password.as_bytes()], &expected)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_expires_when_it_is_not_used() {
+        let (uses, claims) = (TokenUses::default(), Claims { user: "app".into(), stamp: 1, issued_at: Duration::ZERO });
+        let accepts = |second, token, is_in_use| {
+            uses.renew_at(Duration::from_secs(second), [token; 32], &claims, Duration::from_secs(10), is_in_use)
+        };
+        assert_eq!([9, 18, 27, 37].map(|second| accepts(second, 1, false)), [true, true, true, false]);
+        assert!(!accepts(10, 2, false));
+        assert!(accepts(100, 3, true));
+    }
 }
