@@ -10,6 +10,7 @@ mod auth;
 mod node;
 mod options;
 mod port;
+mod services;
 mod session;
 mod tls;
 
