@@ -558,6 +558,7 @@ ReadFor(machine, index, request) ==
     leader := self;
     quorum := TRUE;
     first := Last(snapshot, log) + 1;
+    silent := (DOMAIN configuration.members) \ ((DOMAIN votes) \cup {self});
     with (founded = [Bound(configuration, votes) EXCEPT !.cluster = IF @ = 0 THEN identity.cluster ELSE @]) {
       AppendChange(IF founded = configuration THEN <<>> ELSE <<founded>>);
     };
@@ -658,7 +659,8 @@ ReadFor(machine, index, request) ==
   }
 
   \* `fits` is the consistency check on prevLogIndex (`previous`) and prevLogTerm. If it fails, the response's `index`
-  \* is a hint: the leader should resume after that entry.
+  \* is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
+  \* server may lead the current term.
   macro HandleAppendEntries(m) {
     with (fits = /\ m.term = term /\ m.previous >= snapshot.from /\ m.previous <= Last(snapshot, log)
                  /\ TermAt(snapshot, log, m.previous) = m.previousTerm;
@@ -678,7 +680,8 @@ ReadFor(machine, index, request) ==
         };
         commit := Max(commit, Min(m.commit, until));
       };
-      Send(m.from :> [kind |-> Appended, from |-> self, term |-> term, fits |-> fits, round |-> m.round,
+      Send(m.from :> [kind |-> Appended, from |-> self, term |-> term, fits |-> fits,
+                      round |-> IF m.term = term THEN m.round ELSE -1,
                       index |-> IF fits THEN until
                                 ELSE IF m.previous > Last(snapshot, log) THEN Last(snapshot, log) ELSE commit]);
     };
@@ -725,7 +728,7 @@ ReadFor(machine, index, request) ==
   \* voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
   macro HandleOrder(order) {
     with (s = order.server; rest = configuration.voters \ {order.server}) {
-      if (role = Leader /\ heir = Nobody /\ order.base \in {0, configuration.index}) {
+      if (role = Leader /\ self \in configuration.voters /\ heir = Nobody /\ order.base \in {0, configuration.index}) {
         if (order.operation = MoveLeader) {
           if (s \in configuration.voters \ {self}) {
             HandOver(s);
@@ -821,10 +824,11 @@ ReadFor(machine, index, request) ==
     };
   }
 
-  \* Binds a member to the first disk that responds, which leaves the voters as they are, and ignores any other disk.
+  \* Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
+  \* configuration, so that no two leaders can rely on different disks of one member.
   macro HandleResponse(m, disk) {
     if (m.term = term /\ m.from \in DOMAIN next) {
-      if (DiskOf(configuration, m.from) = 0) {
+      if (DiskOf(configuration, m.from) = 0 /\ commit >= Max(first, configuration.index)) {
         AppendChange(<<Bound(configuration, m.from :> disk)>>);
       };
       if (DiskOf(configuration, m.from) = disk) {
@@ -840,6 +844,16 @@ ReadFor(machine, index, request) ==
       Halt(Dismissed);
     } else if (theirs.cluster # 0 /\ self \notin DOMAIN theirs.members /\ Last(snapshot, log) = 0) {
       configuration := [configuration EXCEPT !.voters = {}];
+    };
+  }
+
+  \* Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
+  macro HandleTimeoutNow(m) {
+    if (role = Follower /\ m.term = term) {
+      StartElection(TRUE);
+      if (configuration.voters = {self}) {
+        Lead();
+      };
     };
   }
 
@@ -859,9 +873,7 @@ ReadFor(machine, index, request) ==
     } else if (m.kind = InstallSnapshot) {
       HandleInstallSnapshot(m);
     } else if (m.kind = TimeoutNow) {
-      if (role = Follower /\ m.term = term) {
-        StartElection(TRUE);
-      };
+      HandleTimeoutNow(m);
     } else if (m.kind = Forward) {
       if (m.from \in DOMAIN next /\ heir = Nobody) {
         HandleRequests(m.batch, m.from);
@@ -881,7 +893,9 @@ ReadFor(machine, index, request) ==
   macro Receive(envelope) {
     with (message = envelope.message) {
       if (message.kind = Hello) {
-        Send(message.from :> [kind |-> Standing, from |-> self, term |-> 0, configuration |-> settled]);
+        Send(message.from :>
+               [kind |-> Standing, from |-> self, term |-> 0,
+                configuration |-> [settled EXCEPT !.retired = IF message.from \in DOMAIN configuration.members THEN {} ELSE @]]);
       };
       if (envelope.cluster # settled.cluster /\ envelope.cluster # 0 /\ settled.cluster # 0) {
         strangers := strangers \cup {message.from};
@@ -905,7 +919,7 @@ ReadFor(machine, index, request) ==
 
   \* Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
   macro AnnounceRemovals(before) {
-    Send([s \in (DOMAIN before.members) \ ((DOMAIN settled.members) \cup {self}) |->
+    Send([s \in (DOMAIN before.members) \ ((DOMAIN settled.members) \cup (DOMAIN configuration.members) \cup {self}) |->
             [kind |-> Standing, from |-> self, term |-> 0, configuration |-> settled]]);
     if (self \notin DOMAIN settled.members /\ self \notin DOMAIN configuration.members) {
       Replicate(DOMAIN next);
@@ -1017,7 +1031,7 @@ ReadFor(machine, index, request) ==
           election := TRUE;
           StepDown();
           if (\/ Counts(configuration, self, identity.disk)
-              \/ Counts(settled, self, identity.disk) /\ self \notin DOMAIN configuration.members) {
+              \/ identity.disk \in configuration.retired /\ configuration.index > commit) {
             if (configuration.voters = {self}) {
               StartElection(FALSE);
               Lead();
@@ -1044,7 +1058,7 @@ ReadFor(machine, index, request) ==
           await role = Leader;
           with (regular = heartbeat) {
             if (regular) {
-              Witness(Holdings(configuration, (self :> commit) @@ match, commit));
+              Witness(Holdings(configuration, match @@ (self :> Last(snapshot, log)), commit));
             };
           };
           if (LeaseReads) {
@@ -1114,11 +1128,12 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log.
+          \* Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
+          \* snapshot are written in one record.
           await applied <= Last(snapshot, log);
           with (end = EndAt(snapshot, log, applied)) {
-            await applied - snapshot.from > 2 * Keep \/ end - snapshot.end > 2 * KeepBytes;
-            with (from = Max(applied - Keep, Within(snapshot, log, snapshot.from + 1, applied, end - KeepBytes))) {
+            await applied - snapshot.from > 2 * Keep \/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 8;
+            with (from = Max(applied - Keep, Within(snapshot, log, snapshot.from, applied, end - KeepBytes))) {
               snapshot := [Behind(snapshot, log, from) EXCEPT !.index = applied, !.machine = machine]
               || log := Entries(snapshot, log, from + 1, Last(snapshot, log));
             };
@@ -1164,15 +1179,17 @@ ReadFor(machine, index, request) ==
 
   \* A client session, with one command in flight. `number` is the command's sequence number, and `seen` the log index
   \* of the latest reply. `again` is TRUE once the command has been resent after a timeout, so that it may be in the log
-  \* twice. The parameter `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
+  \* twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
+  \* `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
   archetype Client(ref wish, ref requests[_], ref replies[_], ref patience, ref report)
-  variables number = 0, command, again = FALSE, seen = 0, server = 1 + ((self - NumServers - 1) % NumServers);
+  variables number = 0, command, again = FALSE, seen = 0, tried = {},
+            server = 1 + ((self - NumServers - 1) % NumServers);
   {
     idle:
       while (TRUE) {
         command := wish;
         number := number + 1;
-        again := FALSE;
+        again := FALSE || tried := {};
 
         ask:
           requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
@@ -1204,8 +1221,9 @@ ReadFor(machine, index, request) ==
           } or {
             await patience;
             again := TRUE;
-            with (other \in Servers) {
+            with (other \in Servers \ tried) {
               server := other;
+              tried := IF tried \cup {other} = Servers THEN {} ELSE tried \cup {other};
             };
             goto ask;
           };
@@ -1377,7 +1395,12 @@ ReadFor(machine, index, request) ==
                       \* message's term. A greeting and its response have no term.
                       Send(state, message) ==
                         LET all == message.from
-                                   :> [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]
+                                   :> [kind |-> Standing, from |-> self, term |-> 0,
+                                       configuration |-> [state.settled EXCEPT
+                                                           !.retired = IF message.from
+                                                                          \in DOMAIN state.configuration.members
+                                                                       THEN {}
+                                                                       ELSE @]]
                         IN WritePost(state,
                                      [s \in DOMAIN all |->
                                        [message |-> all[s], disk |-> identity.disk,
@@ -1570,7 +1593,9 @@ ReadFor(machine, index, request) ==
                         LET states == {[state EXCEPT
                                          !.role = Leader,
                                          !.leader = self,
-                                         !.first = Last(state.snapshot, state.log) + 1]}
+                                         !.first = Last(state.snapshot, state.log) + 1,
+                                         !.silent = DOMAIN state.configuration.members
+                                                    \ (DOMAIN state.votes \cup {self})]}
                         IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
                                                    !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
                                   IN AppendChange(state2, founded)
@@ -1617,7 +1642,7 @@ ReadFor(machine, index, request) ==
                       Send5(state, m, fits, until) ==
                         LET all == m.from
                                    :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
-                                       round |-> m.round,
+                                       round |-> IF m.term = state.term THEN m.round ELSE -1,
                                        index |-> IF fits THEN until
                                                  ELSE IF m.previous > Last(state.snapshot, state.log)
                                                  THEN Last(state.snapshot, state.log)
@@ -1633,7 +1658,8 @@ ReadFor(machine, index, request) ==
 
                       \* Macro HandleAppendEntries: `fits` is the consistency check on prevLogIndex (`previous`) and
                       \* prevLogTerm. If it fails, the response's `index` is a hint: the leader should resume after that
-                      \* entry.
+                      \* entry. A round of an earlier term is not echoed, because the same server may lead the current
+                      \* term.
                       HandleAppendEntries(state, m) ==
                         LET fits == /\ m.term = state.term
                                     /\ m.previous >= state.snapshot.from
@@ -1886,6 +1912,7 @@ ReadFor(machine, index, request) ==
                         LET s2 == order.server
                             rest == state.configuration.voters \ {order.server}
                         IN IF /\ state.role = Leader
+                              /\ self \in state.configuration.voters
                               /\ state.heir = Nobody
                               /\ order.base \in {0, state.configuration.index}
                            THEN
@@ -1939,12 +1966,16 @@ ReadFor(machine, index, request) ==
                                   ELSE {state3}
                                   : state3 \in afterReplicate3}
 
-                      \* Macro HandleResponse: Binds a member to the first disk that responds, which leaves the voters
-                      \* as they are, and ignores any other disk.
+                      \* Macro HandleResponse: Binds a member to a disk that responds, and ignores any other disk.
+                      \* Binding waits like any change of the configuration, so that no two leaders can rely on
+                      \* different disks of one member.
                       HandleResponse(state, m, disk2) ==
                         IF m.term = state.term /\ m.from \in DOMAIN state.next THEN
                           LET afterAppendChange2 ==
-                                IF DiskOf(state.configuration, m.from) = 0 THEN AppendChange2(state, m, disk2)
+                                IF /\ DiskOf(state.configuration, m.from) = 0
+                                   /\ state.commit >= Max(state.first, state.configuration.index)
+                                THEN
+                                  AppendChange2(state, m, disk2)
                                 ELSE {state}
                           IN UNION {IF DiskOf(state2.configuration, m.from) = disk2 THEN HandleAppended(state2, m)
                                     ELSE {state2}
@@ -2003,8 +2034,8 @@ ReadFor(machine, index, request) ==
                       \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
                       \* and an index that this disk has held. That index is committed, or was acknowledged in the
                       \* message's term. A greeting and its response have no term.
-                      Send11(state, all, upTo) ==
-                        LET all_9 == [s \in DOMAIN state.next |->
+                      Send11(state, to2, all, upTo) ==
+                        LET all_9 == [s \in to2 |->
                                        IF state.next[s] <= state.snapshot.from
                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
                                              round |-> state.round,
@@ -2027,18 +2058,109 @@ ReadFor(machine, index, request) ==
                       \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
                       \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
                       \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate5(state) ==
+                      Replicate5(state, to2) ==
+                        LET all == state.log \o state.fresh
+                            upTo == [s \in to2 |->
+                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
+                                               WindowBytes)]
+                            afterSend11 == Send11(state, to2, all, upTo)
+                        IN {[state2 EXCEPT
+                              !.next = [s \in DOMAIN state.next |->
+                                         IF s \notin to2 THEN state.next[s]
+                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
+                                         ELSE Max(state.next[s], upTo[s] + 1)]]
+                            : state2 \in afterSend11}
+
+                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
+                      \* configuration takes effect at once.
+                      AppendChange4(state, founded) ==
+                        LET all == state.log \o state.fresh
+                            index == Last(state.snapshot, all) + 1
+                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
+                                       end |-> EndAt(state.snapshot, all, index - 1),
+                                       change |-> IF (IF founded = state.configuration THEN <<>> ELSE <<founded>>)
+                                                     = <<>>
+                                                  THEN <<>>
+                                                  ELSE <<[(IF founded = state.configuration THEN <<>>
+                                                           ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
+                            states == {[state EXCEPT
+                                         !.fresh = Append(state.fresh, entry2),
+                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
+                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
+                                      states2 == {[state2 EXCEPT
+                                                    !.next = [s \in others |->
+                                                               IF s \in DOMAIN state.next THEN state.next[s]
+                                                               ELSE index],
+                                                    !.match = [s \in others |-> Reached(state.match, s)],
+                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
+                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
+                                  IN UNION {Replicate5(state3, others) : state3 \in states2}
+                                  : state2 \in states}
+
+                      \* Macro Lead: Becomes the leader and appends an entry, whose commit also commits the entries of
+                      \* earlier terms. The first leader uses this entry to give the cluster its identity, and to bind
+                      \* the members that have elected it.
+                      Lead2(state) ==
+                        LET states == {[state EXCEPT
+                                         !.role = Leader,
+                                         !.leader = self,
+                                         !.first = Last(state.snapshot, state.log) + 1,
+                                         !.silent = DOMAIN state.configuration.members
+                                                    \ (DOMAIN state.votes \cup {self})]}
+                        IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
+                                                   !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
+                                  IN AppendChange4(state2, founded)
+                                  : state2 \in states}
+
+                      \* Macro HandleTimeoutNow: Starts an election for a leadership transfer. The heir of a removed
+                      \* leader may be the only voter.
+                      HandleTimeoutNow(state, m) ==
+                        IF state.role = Follower /\ m.term = state.term THEN
+                          LET afterStartElection == StartElection(state, TRUE)
+                          IN UNION {IF state.configuration.voters = {self} THEN Lead2(state2) ELSE {state2}
+                                    : state2 \in afterStartElection}
+                        ELSE {state}
+
+                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
+                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
+                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
+                      \* message's term. A greeting and its response have no term.
+                      Send12(state, all, upTo) ==
+                        LET all_11 == [s \in DOMAIN state.next |->
+                                        IF state.next[s] <= state.snapshot.from
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                              round |-> state.round,
+                                              snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                              previous |-> state.next[s] - 1,
+                                              previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                              entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                              commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        IN WritePost(state,
+                                     [s_12 \in DOMAIN all_11 |->
+                                       [message |-> all_11[s_12], disk |-> identity.disk,
+                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
+                                                    ELSE state.settled.cluster,
+                                        yourDisk |-> DiskOf(state.configuration, s_12),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_12)),
+                                                          IF all_11[s_12].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_12))]])
+
+                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
+                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
+                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
+                      Replicate6(state) ==
                         LET all == state.log \o state.fresh
                             upTo == [s \in DOMAIN state.next |->
                                       BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
                                                WindowBytes)]
-                            afterSend11 == Send11(state, all, upTo)
+                            afterSend12 == Send12(state, all, upTo)
                         IN {[state2 EXCEPT
                               !.next = [s \in DOMAIN state.next |->
                                          IF s \notin DOMAIN state.next THEN state.next[s]
                                          ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
                                          ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend11}
+                            : state2 \in afterSend12}
 
                       \* Macro HandleRequests: Handles a batch of client requests that the server `origin` will answer.
                       \* Writes become log entries. Reads use the ReadIndex protocol: they wait until a quorum confirms
@@ -2069,7 +2191,7 @@ ReadFor(machine, index, request) ==
                                                                           requests |-> [i \in 1..Len(gets) |->
                                                                                          gets[i].request]])]
                                                  ELSE state2}
-                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate5(state3) ELSE {state3}
+                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate6(state3) ELSE {state3}
                                             : state3 \in states}
                                   : servers \in SUBSET {s \in Servers : self \in state.promises[s]}}
 
@@ -2077,8 +2199,8 @@ ReadFor(machine, index, request) ==
                       \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
                       \* and an index that this disk has held. That index is committed, or was acknowledged in the
                       \* message's term. A greeting and its response have no term.
-                      Send12(state, to2, all, upTo) ==
-                        LET all_11 == [s \in to2 |->
+                      Send13(state, to2, all, upTo) ==
+                        LET all_13 == [s \in to2 |->
                                         IF state.next[s] <= state.snapshot.from
                                         THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
                                               round |-> state.round,
@@ -2089,34 +2211,34 @@ ReadFor(machine, index, request) ==
                                               entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
                                               commit |-> state.commit, round |-> state.round, held |-> state.held]]
                         IN WritePost(state,
-                                     [s_12 \in DOMAIN all_11 |->
-                                       [message |-> all_11[s_12], disk |-> identity.disk,
+                                     [s_14 \in DOMAIN all_13 |->
+                                       [message |-> all_13[s_14], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_12),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_12)),
-                                                          IF all_11[s_12].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_12))]])
+                                        yourDisk |-> DiskOf(state.configuration, s_14),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_14)),
+                                                          IF all_13[s_14].term = 0 THEN 0
+                                                          ELSE Reached(state.match, s_14))]])
 
                       \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
                       \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
                       \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate6(state, to2) ==
+                      Replicate7(state, to2) ==
                         LET all == state.log \o state.fresh
                             upTo == [s \in to2 |->
                                       BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
                                                WindowBytes)]
-                            afterSend12 == Send12(state, to2, all, upTo)
+                            afterSend13 == Send13(state, to2, all, upTo)
                         IN {[state2 EXCEPT
                               !.next = [s \in DOMAIN state.next |->
                                          IF s \notin to2 THEN state.next[s]
                                          ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
                                          ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend12}
+                            : state2 \in afterSend13}
 
                       \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
                       \* configuration takes effect at once.
-                      AppendChange4(state, order) ==
+                      AppendChange5(state, order) ==
                         LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
                             entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
@@ -2135,7 +2257,7 @@ ReadFor(machine, index, request) ==
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
                                                     !.resent = [s \in others |-> Reached(state.resent, s)]]}
-                                  IN UNION {Replicate6(state3, others) : state3 \in states2}
+                                  IN UNION {Replicate7(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
                       \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
@@ -2146,6 +2268,7 @@ ReadFor(machine, index, request) ==
                         LET s2 == order.server
                             rest == state.configuration.voters \ {order.server}
                         IN IF /\ state.role = Leader
+                              /\ self \in state.configuration.voters
                               /\ state.heir = Nobody
                               /\ order.base \in {0, state.configuration.index}
                            THEN
@@ -2161,7 +2284,7 @@ ReadFor(machine, index, request) ==
                                         => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
                                                     rest)
                              THEN
-                               AppendChange4(state, order)
+                               AppendChange5(state, order)
                              ELSE {state}
                            ELSE {state}
 
@@ -2205,9 +2328,7 @@ ReadFor(machine, index, request) ==
                                   ELSE IF m.kind = AppendEntries THEN HandleAppendEntries(state2, m)
                                   ELSE IF m.kind = Appended THEN HandleResponse(state2, m, disk2)
                                   ELSE IF m.kind = InstallSnapshot THEN HandleInstallSnapshot(state2, m)
-                                  ELSE IF m.kind = TimeoutNow THEN
-                                    IF state2.role = Follower /\ m.term = state2.term THEN StartElection(state2, TRUE)
-                                    ELSE {state2}
+                                  ELSE IF m.kind = TimeoutNow THEN HandleTimeoutNow(state2, m)
                                   ELSE IF m.kind = Forward THEN
                                     IF m.from \in DOMAIN state2.next /\ state2.heir = Nobody THEN
                                       HandleRequests(state2, m.batch, m.from)
@@ -2358,7 +2479,7 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send2(state, to2, all, upTo) ==
-                      LET all_13 == [s \in to2 |->
+                      LET all_15 == [s \in to2 |->
                                       IF state.next[s] <= snapshot.from
                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
                                             round |-> round, snapshot |-> Behind(snapshot, all, snapshot.index)]
@@ -2368,14 +2489,14 @@ ReadFor(machine, index, request) ==
                                             entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
                                             commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_14 \in DOMAIN all_13 |->
-                                     [message |-> all_13[s_14], disk |-> identity.disk,
+                                   [s_16 \in DOMAIN all_15 |->
+                                     [message |-> all_15[s_16], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s_14),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_14)),
-                                                        IF all_13[s_14].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_14))]])
+                                      yourDisk |-> DiskOf(state.configuration, s_16),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_16)),
+                                                        IF all_15[s_16].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_16))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -2423,7 +2544,9 @@ ReadFor(machine, index, request) ==
                       LET states == {[state EXCEPT
                                        !.role = Leader,
                                        !.leader = self,
-                                       !.first = Last(snapshot, state.log) + 1]}
+                                       !.first = Last(snapshot, state.log) + 1,
+                                       !.silent = DOMAIN state.configuration.members
+                                                  \ (DOMAIN state.votes \cup {self})]}
                       IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
                                                  !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
                                 IN AppendChange(state2, founded)
@@ -2440,7 +2563,7 @@ ReadFor(machine, index, request) ==
                                     !.promises[self] = {}]}
                    IN UNION {LET state2 == StepDown(state)
                              IN IF \/ Counts(configuration, self, identity.disk)
-                                   \/ Counts(settled, self, identity.disk) /\ self \notin DOMAIN configuration.members
+                                   \/ identity.disk \in configuration.retired /\ configuration.index > commit
                                 THEN
                                   IF configuration.voters = {self} THEN
                                     UNION {Lead(state3) : state3 \in StartElection(state2, FALSE)}
@@ -2484,7 +2607,7 @@ ReadFor(machine, index, request) ==
           with (regular \in Beats) {
             if (regular) {
               \* Macro Witness(...)
-              with (known = Holdings(configuration, self :> commit @@ match, commit)) {
+              with (known = Holdings(configuration, match @@ self :> Last(snapshot, log), commit)) {
                 if (known # held /\ (\E disk \in DOMAIN known : known[disk] > Reached(held, disk))) {
                   held := [disk \in DOMAIN known |-> Max(known[disk], Reached(held, disk))];
                 };
@@ -2500,7 +2623,7 @@ ReadFor(machine, index, request) ==
                 upTo = [s \in DOMAIN next |->
                          BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
             \* Macro Send(...)
-            with (all_15 = [s \in DOMAIN next |->
+            with (all_17 = [s \in DOMAIN next |->
                              IF next[s] <= snapshot.from
                              THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
                                    snapshot |-> Behind(snapshot, all, snapshot.index)]
@@ -2509,12 +2632,12 @@ ReadFor(machine, index, request) ==
                                    entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
                                    round |-> round, held |-> held]]) {
               \* Write send via Post
-              with (value = [s_16 \in DOMAIN all_15 |->
-                              [message |-> all_15[s_16], disk |-> identity.disk,
+              with (value = [s_18 \in DOMAIN all_17 |->
+                              [message |-> all_17[s_18], disk |-> identity.disk,
                                cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                               yourDisk |-> DiskOf(configuration, s_16),
-                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s_16)),
-                                                 IF all_15[s_16].term = 0 THEN 0 ELSE Reached(match, s_16))]];
+                               yourDisk |-> DiskOf(configuration, s_18),
+                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s_18)),
+                                                 IF all_17[s_18].term = 0 THEN 0 ELSE Reached(match, s_18))]];
                     lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                 network := [to \in Servers |->
                              [from \in Servers |->
@@ -2596,7 +2719,7 @@ ReadFor(machine, index, request) ==
                             upTo = [s \in DOMAIN next |->
                                      BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
                         \* Macro Send(...)
-                        with (all_17 = [s \in DOMAIN next |->
+                        with (all_19 = [s \in DOMAIN next |->
                                          IF next[s] <= snapshot.from
                                          THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
                                                snapshot |-> Behind(snapshot, all2, snapshot.index)]
@@ -2606,13 +2729,13 @@ ReadFor(machine, index, request) ==
                                                entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
                                                round |-> round, held |-> held]]) {
                           \* Write send via Post
-                          with (value = [s_18 \in DOMAIN all_17 |->
-                                          [message |-> all_17[s_18], disk |-> identity.disk,
+                          with (value = [s_20 \in DOMAIN all_19 |->
+                                          [message |-> all_19[s_20], disk |-> identity.disk,
                                            cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                                           yourDisk |-> DiskOf(configuration, s_18),
-                                           yourIndex |-> Max(Reached(held, DiskOf(configuration, s_18)),
-                                                             IF all_17[s_18].term = 0 THEN 0
-                                                             ELSE Reached(match, s_18))]];
+                                           yourDisk |-> DiskOf(configuration, s_20),
+                                           yourIndex |-> Max(Reached(held, DiskOf(configuration, s_20)),
+                                                             IF all_19[s_20].term = 0 THEN 0
+                                                             ELSE Reached(match, s_20))]];
                                 lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                             network := [to \in Servers |->
                                          [from \in Servers |->
@@ -2741,7 +2864,9 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send2(state, before) ==
-                      LET all == [s \in DOMAIN before.members \ (DOMAIN state.settled.members \cup {self}) |->
+                      LET all == [s \in DOMAIN before.members
+                                        \ (DOMAIN state.settled.members \cup DOMAIN configuration.members
+                                           \cup {self}) |->
                                    [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]]
                       IN WritePost(state,
                                    [s \in DOMAIN all |->
@@ -2757,7 +2882,7 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send3(state, all, upTo) ==
-                      LET all_19 == [s \in DOMAIN state.next |->
+                      LET all_21 == [s \in DOMAIN state.next |->
                                       IF state.next[s] <= snapshot.from
                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
                                             snapshot |-> Behind(snapshot, all, snapshot.index)]
@@ -2767,14 +2892,14 @@ ReadFor(machine, index, request) ==
                                             entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
                                             commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_20 \in DOMAIN all_19 |->
-                                     [message |-> all_19[s_20], disk |-> identity.disk,
+                                   [s_22 \in DOMAIN all_21 |->
+                                     [message |-> all_21[s_22], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
                                                   ELSE state.settled.cluster,
-                                      yourDisk |-> DiskOf(configuration, s_20),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s_20)),
-                                                        IF all_19[s_20].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_20))]])
+                                      yourDisk |-> DiskOf(configuration, s_22),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s_22)),
+                                                        IF all_21[s_22].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_22))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -2933,11 +3058,12 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log.
+          \* Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
+          \* snapshot are written in one record.
           await applied <= Last(snapshot, log);
           with (end2 = EndAt(snapshot, log, applied)) {
-            await applied - snapshot.from > 2 * Keep \/ end2 - snapshot.end > 2 * KeepBytes;
-            with (from2 = Max(applied - Keep, Within(snapshot, log, snapshot.from + 1, applied, end2 - KeepBytes))) {
+            await applied - snapshot.from > 2 * Keep \/ end2 - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 8;
+            with (from2 = Max(applied - Keep, Within(snapshot, log, snapshot.from, applied, end2 - KeepBytes))) {
               snapshot := [Behind(snapshot, log, from2) EXCEPT !.index = applied, !.machine = machine]
               || log := Entries(snapshot, log, from2 + 1, Last(snapshot, log));
             };
@@ -2995,7 +3121,7 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send2(state, to2, all, upTo) ==
-                      LET all_21 == [s \in to2 |->
+                      LET all_23 == [s \in to2 |->
                                       IF state.next[s] <= snapshot.from
                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
                                             snapshot |-> Behind(snapshot, all, snapshot.index)]
@@ -3005,14 +3131,14 @@ ReadFor(machine, index, request) ==
                                             entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
                                             commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_22 \in DOMAIN all_21 |->
-                                     [message |-> all_21[s_22], disk |-> identity.disk,
+                                   [s_24 \in DOMAIN all_23 |->
+                                     [message |-> all_23[s_24], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s_22),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_22)),
-                                                        IF all_21[s_22].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_22))]])
+                                      yourDisk |-> DiskOf(state.configuration, s_24),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_24)),
+                                                        IF all_23[s_24].term = 0 THEN 0
+                                                        ELSE Reached(state.match, s_24))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -3059,7 +3185,11 @@ ReadFor(machine, index, request) ==
                     HandleOrder(state, order) ==
                       LET s2 == order.server
                           rest == state.configuration.voters \ {order.server}
-                      IN IF role = Leader /\ state.heir = Nobody /\ order.base \in {0, state.configuration.index} THEN
+                      IN IF /\ role = Leader
+                            /\ self \in state.configuration.voters
+                            /\ state.heir = Nobody
+                            /\ order.base \in {0, state.configuration.index}
+                         THEN
                            IF order.operation = MoveLeader THEN
                              IF s2 \in state.configuration.voters \ {self} THEN HandOver(state, s2) ELSE {state}
                            ELSE IF /\ commit >= Max(first, state.configuration.index)
@@ -3167,7 +3297,8 @@ ReadFor(machine, index, request) ==
   }
 
   fair process (client2 \in Clients)
-  variables number = 0; command; again = FALSE; seen = 0; server = 1 + ((self - NumServers - 1) % NumServers);
+  variables number = 0; command; again = FALSE; seen = 0; tried = {};
+            server = 1 + ((self - NumServers - 1) % NumServers);
   {
     idle:
       while (TRUE) {
@@ -3180,7 +3311,7 @@ ReadFor(machine, index, request) ==
           command := command2;
         };
         number := number + 1;
-        again := FALSE;
+        again := FALSE || tried := {};
         ask:
           \* Write requests[server] via Queued
           either {
@@ -3232,8 +3363,9 @@ ReadFor(machine, index, request) ==
             await impatience > 0;
             impatience := impatience - 1;
             again := TRUE;
-            with (other \in Servers) {
+            with (other \in Servers \ tried) {
               server := other;
+              tried := IF tried \cup {other} = Servers THEN {} ELSE tried \cup {other};
             };
             goto ask;
           };
@@ -3275,7 +3407,7 @@ CouldLead(s) ==
                    \/ /\ LastTerm(snapshot[s], log[s]) = LastTerm(snapshot[v], log[v])
                       /\ Last(snapshot[s], log[s]) >= Last(snapshot[v], log[v])
   IN /\ s \in last.voters => Counts(last, s, identity[s].disk)
-     /\ s \in last.voters \/ s \in settled[s].voters
+     /\ s \in last.voters \/ (identity[s].disk \in last.retired /\ last.index > commit[s])
      /\ IsQuorum({v \in Servers : Grants(v) /\ Counts(last, v, identity[v].disk)}, last.voters)
 
 \* Every server that could win an election has all committed entries on disk.

@@ -15,7 +15,7 @@ const BATCH: i64 = 32;
 const WINDOW_BYTES: i64 = 4 << 20;
 /// The maximum size of the entries that a server applies in one step, in bytes.
 const BATCH_BYTES: i64 = 1 << 20;
-/// The maximum size of the applied entries that compaction retains, in bytes. It runs at twice this size.
+/// The size of the applied entries that compaction retains, in bytes. It runs after every eighth of this size.
 const KEEP_BYTES: i64 = 16 << 20;
 /// The default for the minimum number of past revisions that stay available to reads and watches.
 pub(crate) const HISTORY: i64 = 10_000;

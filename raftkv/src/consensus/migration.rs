@@ -27,7 +27,7 @@ pub(super) fn open(
     let (file, history) = (settings.clone(), constants.history);
     wal.migrate("snapshot", 1, move |old: model::Snapshot| {
         let (machine, configuration) =
-            (to_current::machine(&old.machine, history), configuration(0, &old.members, &file));
+            (to_current::machine(&old.machine, history), configuration(old.from, &old.members, &file));
         Ok(Snapshot { index: old.index, machine, from: old.from, term: old.term, end: 0, configuration })
     })?;
     let snapshot = Durable::new(wal, "snapshot", constants.no_snapshot()?)?;

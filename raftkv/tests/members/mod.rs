@@ -277,11 +277,11 @@ fn a_voter_is_not_removed_if_the_rest_would_have_no_quorum() {
 fn the_log_is_compacted_by_its_size() {
     scenario(|operator| async move {
         operator.start(1, settings(1, 1, "data")).await;
-        for _ in 0..50 {
+        for _ in 0..30 {
             operator.handle(1).run(Command { size: 1 << 20, ..put("key") }).await?;
         }
         let retained = operator.handle(1).entries().1.len();
-        assert!((16..=33).contains(&retained), "{retained} entries of 1 MiB");
+        assert!((16..=20).contains(&retained), "{retained} entries of 1 MiB");
         Result::Ok(())
     });
 }

@@ -164,11 +164,22 @@ const FAULTS: &[Fault] = &[
         replacement: "Last(snapshot, all), Window, 99)]",
         violates: "MessagesAreBounded",
     },
+    Fault {
+        description: "a leader claims that its disk holds entries which only its followers have",
+        config: "heartbeats",
+        constants: &[],
+        text: "match @@ (self :> Last(snapshot, log))",
+        replacement: "match @@ (self :> commit)",
+        violates: "HaltsAreJustified",
+    },
 ];
 
 /// Returns `true` if TLC takes a long time to find the bug.
 fn is_long(fault: &Fault) -> bool {
-    !matches!(fault.config, "sessions" | "pre-vote" | "quorum" | "old-copy" | "forwarding" | "bytes" | "lost-disk")
+    !matches!(
+        fault.config,
+        "sessions" | "pre-vote" | "quorum" | "old-copy" | "forwarding" | "bytes" | "lost-disk" | "heartbeats"
+    )
 }
 
 fn example() -> PathBuf {
@@ -252,8 +263,16 @@ mpcal_tests::test_with_tlc!(each_injected_raft_bug_is_found);
 /// These configurations are checked only with `verify`, because TLC takes too long.
 #[test]
 fn lease_membership_and_liveness_configurations_hold() {
-    let small =
-        ["liveness.cfg", "quorum.cfg", "single.cfg", "forwarding.cfg", "bytes.cfg", "founding.cfg", "old-copy.cfg"];
+    let small = [
+        "liveness.cfg",
+        "quorum.cfg",
+        "single.cfg",
+        "forwarding.cfg",
+        "bytes.cfg",
+        "founding.cfg",
+        "old-copy.cfg",
+        "heartbeats.cfg",
+    ];
     for config in
         sample(["leases.cfg", "lease-transfer.cfg", "learners.cfg", "lost-disk.cfg"], 1).into_iter().chain(small)
     {
