@@ -99,13 +99,16 @@ NoDelta == [steps |-> <<>>, size |-> 0]
 
 \* The store. `keys` holds the existing keys, and `meta` the replicated data that is not a key. Entry i of `history`
 \* holds revision `compacted + i`, and `boundary` holds revision `compacted` without the contents that it replaced.
+\* `discarded` holds a few revisions up to `compacted`, for the watches that are running: a server may apply a revision
+\* and its compaction before it notifies them.
 \* `serial` numbers the grants of leases and the versions in `meta`. `live` is the size of the existing keys, and `past`
 \* that of the history. At least `historyLimit` revisions are retained, unless a client compacts them.
 \* @typeAlias: lease = { ttl: Int, renewals: Int, grant: Int, keys: Set(BLOB) };
 \* @typeAlias: meta = { version: Int, value: BLOB };
 \* @typeAlias: store =
 \*   { keys: BLOB -> $content, leases: Int -> $lease, meta: Str -> $meta, serial: Int, compacted: Int,
-\*     history: Seq($delta), boundary: $delta, live: Int, past: Int, historyLimit: Int, quota: Int };
+\*     history: Seq($delta), boundary: $delta, discarded: Seq($delta), live: Int, past: Int, historyLimit: Int,
+\*     quota: Int };
 \* @type: $store;
 NewStore ==
   [keys |-> Nothing,
@@ -115,6 +118,7 @@ NewStore ==
    compacted |-> 1,
    history |-> <<>>,
    boundary |-> NoDelta,
+   discarded |-> <<>>,
    live |-> 0,
    past |-> 0,
    historyLimit |-> History,
@@ -257,7 +261,14 @@ Stored(store, key, change) ==
                            ELSE Moved(@, key, change.before.lease, change.after.lease),
                 !.live = @ + change.after.size - change.before.size]
 
-Removed(store, effect) == [store EXCEPT !.keys = Without(@, DOMAIN effect.found), !.live = @ - effect.size]
+\* A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
+\* first.
+SmallContent == 1024
+
+Removed(store, effect) ==
+  LET keys == DOMAIN effect.found
+      large == {key \in keys : effect.found[key].size > SmallContent}
+  IN [store EXCEPT !.keys = Without([key \in large |-> Absent] @@ @, keys), !.live = @ - effect.size]
 
 RECURSIVE HistorySize(_, _, _)
 HistorySize(deltas, from, to) ==
@@ -266,11 +277,24 @@ HistorySize(deltas, from, to) ==
 
 WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]
 
+\* The limits on the number and the size of the revisions in `discarded`.
+MaxDiscarded == 4096
+MaxDiscardedSize == 8388608
+
+RECURSIVE Recent(_)
+Recent(deltas) ==
+  IF deltas = <<>> THEN deltas
+  ELSE IF Len(deltas) > MaxDiscarded THEN Recent(SubSeq(deltas, Len(deltas) - MaxDiscarded + 1, Len(deltas)))
+  ELSE IF HistorySize(deltas, 1, Len(deltas)) <= MaxDiscardedSize THEN deltas
+  ELSE Recent(SubSeq(deltas, Middle(1, Len(deltas)) + 1, Len(deltas)))
+
 \* Compacts the `count` oldest revisions of the history, at least one.
 Forget(store, count, released) ==
   LET steps == IF released THEN <<>> ELSE store.history[count].steps
   IN [store EXCEPT !.compacted = @ + count,
                    !.boundary = [steps |-> [i \in 1..Len(steps) |-> WithoutPast(steps[i])], size |-> 0],
+                   !.discarded = IF released \/ Len(store.history) - count > MaxDiscarded THEN <<>>
+                                 ELSE Recent(@ \o SubSeq(store.history, 1, count)),
                    !.past = @ - HistorySize(store.history, 1, count),
                    !.history = SubSeq(@, count + 1, Len(@))]
 
@@ -459,6 +483,33 @@ PutOf(key, value, lease) ==
   [op |-> Put, key |-> key, value |-> value, lease |-> lease, size |-> 1, keepsValue |-> FALSE, keepsLease |-> FALSE,
    reports |-> TRUE]
 
+SwapOf(key, value) ==
+  [DoAll(<<PutOf(key, key, 0)>>) EXCEPT
+     !.conditions = <<[from |-> key, to |-> key, part |-> "value", relation |-> "equal", value |-> value,
+                       number |-> 0]>>,
+     !.otherwise = <<PutOf(key, value, 0)>>]
+
+\* A command that changes `key` twice, the first time in a nested transaction.
+NestOf(key, released) ==
+  [DoAll(<<[op |-> Nest, index |-> 1], [op |-> Require, revision |-> 2], PutOf(key, key, 0)>>) EXCEPT
+     !.released = released,
+     !.nested = <<[conditions |-> <<[from |-> key, to |-> NoBlob, part |-> "lease", relation |-> "equal",
+                                     value |-> NoBlob, number |-> 0]>>,
+                   then |-> <<[op |-> Delete, from |-> key, to |-> NoBlob, reports |-> FALSE]>>,
+                   otherwise |-> <<[PutOf(key, key, 0) EXCEPT !.keepsValue = TRUE, !.keepsLease = TRUE]>>]>>]
+
+LeaseCommands(keys) ==
+  {Do([op |-> Grant, lease |-> 1, ttl |-> 1]), Do([op |-> Renew, lease |-> 1]), Do([op |-> Revoke, lease |-> 1]),
+   Do([op |-> Expire, lease |-> 1, renewals |-> 0, grant |-> 1]),
+   DoAll(<<[op |-> Revoke, lease |-> 1], [op |-> Revoke, lease |-> 1]>>)}
+    \cup {Do(PutOf(key, key, 1)) : key \in keys}
+
+QuotaCommands(values) ==
+  {Do([op |-> Configure, history |-> Unchecked, quota |-> 2]),
+   [DoAll(<<>>) EXCEPT !.guards = <<[name |-> NoSpaceAlarm, version |-> 1]>>],
+   Do([op |-> DeleteMeta, name |-> NoSpaceAlarm, version |-> Unchecked])}
+    \cup {Do([op |-> SetMeta, name |-> NoSpaceAlarm, version |-> 0, value |-> value]) : value \in values}
+
 \* The commands of one kind. `Swap` is a compare-and-swap, and the other kinds are named after their main action.
 Swap == "swap"
 
@@ -466,30 +517,11 @@ Workload(kind, keys, values) ==
   CASE kind = Put -> {Do(PutOf(key, value, 0)) : key \in keys, value \in values}
     [] kind = Get -> {Do([op |-> Get, from |-> key, to |-> key]) : key \in keys}
     [] kind = Delete -> {Do([op |-> Delete, from |-> key, to |-> key, reports |-> TRUE]) : key \in keys}
-    [] kind = Swap ->
-         {[DoAll(<<PutOf(key, key, 0)>>) EXCEPT
-             !.conditions = <<[from |-> key, to |-> key, part |-> "value", relation |-> "equal", value |-> value,
-                               number |-> 0]>>,
-             !.otherwise = <<PutOf(key, value, 0)>>] : key \in keys, value \in values}
-    [] kind = Nest ->
-         {[DoAll(<<[op |-> Nest, index |-> 1], [op |-> Require, revision |-> 2], PutOf(key, key, 0)>>) EXCEPT
-             !.released = released,
-             !.nested = <<[conditions |-> <<[from |-> key, to |-> NoBlob, part |-> "lease", relation |-> "equal",
-                                             value |-> NoBlob, number |-> 0]>>,
-                           then |-> <<[op |-> Delete, from |-> key, to |-> NoBlob, reports |-> FALSE]>>,
-                           otherwise |-> <<[PutOf(key, key, 0) EXCEPT !.keepsValue = TRUE, !.keepsLease = TRUE]>>]>>]
-            : key \in keys, released \in BOOLEAN}
-    [] kind = Grant ->
-         {Do([op |-> Grant, lease |-> 1, ttl |-> 1]), Do([op |-> Renew, lease |-> 1]), Do([op |-> Revoke, lease |-> 1]),
-          Do([op |-> Expire, lease |-> 1, renewals |-> 0, grant |-> 1]),
-          DoAll(<<[op |-> Revoke, lease |-> 1], [op |-> Revoke, lease |-> 1]>>)}
-           \cup {Do(PutOf(key, key, 1)) : key \in keys}
+    [] kind = Swap -> {SwapOf(key, value) : key \in keys, value \in values}
+    [] kind = Nest -> {NestOf(key, released) : key \in keys, released \in BOOLEAN}
+    [] kind = Grant -> LeaseCommands(keys)
     [] kind = Compact -> {Do([op |-> Compact, revision |-> revision]) : revision \in 1..3}
-    [] kind = Configure ->
-         {Do([op |-> Configure, history |-> Unchecked, quota |-> 2]),
-          [DoAll(<<>>) EXCEPT !.guards = <<[name |-> NoSpaceAlarm, version |-> 1]>>],
-          Do([op |-> DeleteMeta, name |-> NoSpaceAlarm, version |-> Unchecked])}
-           \cup {Do([op |-> SetMeta, name |-> NoSpaceAlarm, version |-> 0, value |-> value]) : value \in values}
+    [] kind = Configure -> QuotaCommands(values)
 
 RECURSIVE AllSteps(_)
 AllSteps(deltas) == IF deltas = <<>> THEN <<>> ELSE Head(deltas).steps \o AllSteps(Tail(deltas))
@@ -503,16 +535,17 @@ ReplacedSize(steps) ==
 \* change or to the key's current content, and the sizes add up.
 IsSound(store) ==
   LET past == AllSteps(store.history)
+      steps == AllSteps(store.discarded) \o past
   IN /\ \A key \in DOMAIN store.keys :
           LET lease == store.keys[key].lease
           IN lease # 0 => lease \in DOMAIN store.leases /\ key \in store.leases[lease].keys
      /\ \A lease \in DOMAIN store.leases :
           /\ \A key \in store.leases[lease].keys : store.keys[key].lease = lease
           /\ store.leases[lease].grant <= store.serial
-     /\ \A i \in 1..Len(past) : \A key \in DOMAIN past[i] :
-          LET later == {j \in (i + 1)..Len(past) : key \in DOMAIN past[j]}
-          IN past[i][key].after = IF later = {} THEN Lookup(store.keys, key)
-                                  ELSE past[CHOOSE j \in later : \A other \in later : j <= other][key].before
+     /\ \A i \in 1..Len(steps) : \A key \in DOMAIN steps[i] :
+          LET later == {j \in (i + 1)..Len(steps) : key \in DOMAIN steps[j]}
+          IN steps[i][key].after = IF later = {} THEN Lookup(store.keys, key)
+                                   ELSE steps[CHOOSE j \in later : \A other \in later : j <= other][key].before
      /\ store.live = TotalSize(store.keys)
      /\ store.past = ReplacedSize(past)
 ==============================================================================

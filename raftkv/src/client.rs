@@ -83,6 +83,9 @@ pub const MAX_SIZE: usize = 1536 << 10;
 // A byte takes up to two bytes in a frame.
 const _: () = assert!(2 * MAX_SIZE < MAX_FRAME);
 
+/// The message for a put that the store refuses.
+const NO_SPACE: &str = "the store has reached its quota: delete keys or compact the history, and disarm any alarm";
+
 /// An error returned by [`Client`] or [`Watcher`].
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -104,7 +107,7 @@ pub enum Error {
     /// and `otherwise` has more than [`MAX_ACTIONS`] items.
     #[error("the command is too large: the limits are {MAX_SIZE} bytes and {MAX_ACTIONS} actions")]
     TooLarge,
-    /// An internal error, such as a session that cannot be started or an unexpected response.
+    /// Any other error, such as a store that has reached its quota or a session that cannot be started.
     #[error("{0}")]
     Internal(String),
 }
@@ -266,8 +269,8 @@ impl Client {
     /// Writes `value` to `key` and returns the key's new version.
     ///
     /// # Errors
-    /// Returns [`Error::TimedOut`] if no reply arrives in time; the write may still be applied. See [`run`](Self::run)
-    /// for the other errors.
+    /// Returns [`Error::TimedOut`] if no reply arrives in time; the write may still be applied. Returns
+    /// [`Error::Internal`] if the store has reached its quota. See [`run`](Self::run) for the other errors.
     pub async fn put(&self, key: &str, value: &str) -> Result<i64, Error> {
         let key = text::encode(key);
         let put = Action::Put { key: key.clone(), value: text::encode(value), lease: 0 };
@@ -290,7 +293,10 @@ impl Client {
         let reads = matches!(action, Action::Get { .. });
         let (conditions, otherwise) = (Seq::new(), Seq::new());
         let command = Command { reads, conditions, then: Seq::from([action]), otherwise };
-        let results = self.run(command).await?.results;
+        let Outcome { possible, results, .. } = self.run(command).await?;
+        if !possible {
+            return Err(Error::Internal(NO_SPACE.to_owned()));
+        }
         let found = results.iter().next().and_then(|found| found.get(key));
         Ok(found.map(entry))
     }
@@ -333,8 +339,7 @@ impl Client {
 
     fn new_session(&self) -> Result<ClientSession, Error> {
         let internal = |e: &dyn std::fmt::Display| Error::Internal(e.to_string());
-        // Bit 40 keeps the id above all server ids. The shift leaves headroom for the model's signed arithmetic.
-        let id = (host::unique().map_err(|e| internal(&e))? >> 2 | 1 << 40) as i64;
+        let id = wire::session_id(host::unique().map_err(|e| internal(&e))?);
         let (commands, wish) = input(1);
         let (report, reports) = output(1);
         let (reply_sender, replies) = input(MAX_REPLIES);

@@ -2,6 +2,8 @@
 //!
 //! raftkv's own client protocol, the public API and old data directories use the released types.
 
+#[cfg(test)]
+mod tests;
 pub(crate) mod to_current;
 pub(crate) mod to_released;
 

@@ -16,6 +16,7 @@ mod maintenance;
 mod members;
 mod port;
 mod range;
+mod retention;
 mod snapshot;
 mod storage;
 mod transaction;
@@ -93,6 +94,7 @@ struct EtcdService {
     state: LocalStore,
     leases: Relay,
     departures: Departures,
+    watches: Arc<watch::Dispatcher>,
 }
 
 impl EtcdGateway {
@@ -135,11 +137,14 @@ impl EtcdGateway {
             settings: Arc::new(settings.clone()),
             auth: Arc::default(),
             handle,
+            watches: Arc::new(watch::Dispatcher::new(state.clone())),
             state,
             leases,
             departures,
         };
         tasks.spawn(host::task(service.clone().remove_departed(departed)));
+        tasks.spawn(host::task(retention::run(service.clone())));
+        tasks.spawn(host::task(service.watches.clone().run()));
         tasks.spawn(host::task(service.clone().report_exposure()));
         let port = Port::new(service);
         for (listener, settings) in listeners {

@@ -22,7 +22,7 @@ use crate::connections::{self, ConnectionLimit};
 use crate::gateway_access::GatewayAccess;
 use crate::handle::Handle;
 use crate::network::ClientAddresses;
-use crate::raft::{Machine, ReplyRecord, Request, Store};
+use crate::raft::{Failure, Machine, ReplyRecord, Request, Store};
 use crate::state;
 use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
 
@@ -87,9 +87,12 @@ async fn route_replies(replies: OutputReceiver<Seq<ReplyRecord>>, routes: Arc<Co
         let batch = replies.receive().await;
         let routes = routes.0.lock();
         for reply in batch.iter() {
-            if let (Some((_, responses)), Some(reply)) = (routes.get(reply.client()), to_released::reply(reply)) {
+            // A client that would mistake the refusal for a success gets no reply, and times out.
+            let is_full = matches!(reply, ReplyRecord::Answer { outcome, .. } if outcome.failure == Failure::NoSpace);
+            let is_understood = !is_full || wire::checks_every_outcome(*reply.client());
+            if let Some((_, responses)) = routes.get(reply.client()).filter(|_| is_understood) {
                 // Dropping a reply when the queue is full is safe, because the client retries.
-                let _ = responses.try_send(ServerResponse::Reply(reply));
+                let _ = responses.try_send(ServerResponse::Reply(to_released::reply(reply)));
             }
         }
     }
@@ -196,7 +199,11 @@ impl ClientConnection {
 /// `WATCH_POLL_TIMEOUT`.
 async fn wait_for_changes(machine: &Shared<Machine>, mut watch: Watch) -> ServerResponse {
     let found = async {
-        let mut version = 0;
+        let (mut version, compacted) = (0, machine.load().store.compacted);
+        // Revision 1 is the empty store, so the first change has revision 2.
+        if watch.next != 0 && watch.next.max(2) <= compacted {
+            return ServerResponse::Compacted(compacted);
+        }
         loop {
             if let Some(found) = scan_history(&machine.load().store, &mut watch) {
                 return found;
@@ -217,9 +224,9 @@ fn scan_history(store: &Store, watch: &mut Watch) -> Option<ServerResponse> {
         // Send the starting revision at once, so that the client can resume from it if this server dies.
         return Some(ServerResponse::News(Vec::new(), state::revision(store) + 1));
     }
-    // Revision 1 is the empty store, so the first change has revision 2.
     watch.next = watch.next.max(2);
-    if watch.next <= store.compacted {
+    // A poll that is under way can still read the revisions that were compacted last.
+    if watch.next <= store.compacted && store.compacted - watch.next >= store.discarded.len() as i64 {
         return Some(ServerResponse::Compacted(store.compacted));
     }
     let (mut events, mut length, range) = (Vec::new(), 0, to_current::range(&watch.from, &watch.to));

@@ -1,6 +1,8 @@
 //! Read access to this server's applied state and its revision history, without contacting other servers.
 
 mod past;
+#[cfg(test)]
+mod tests;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -91,19 +93,23 @@ pub(crate) fn size(store: &Store) -> i64 {
     store.live + store.past
 }
 
-/// Returns the first revision whose changes `store` retains.
+/// Returns the first revision at which a watch of `store` can start.
 ///
 /// That is the compacted revision, unless it made no changes or an earlier release discarded them.
 pub(crate) fn first_retained(store: &Store) -> i64 {
     store.compacted + i64::from(store.boundary.steps.is_empty())
 }
 
-/// Returns the changes that `revision` made, or `None` if the revision has been discarded or does not exist yet.
+/// Returns the changes that `revision` made, or `None` if `store` no longer has the revision or does not have it
+/// yet. A store has some revisions that are already compacted.
 pub(crate) fn delta(store: &Store, revision: i64) -> Option<&Delta> {
-    match revision.checked_sub(store.compacted)? {
-        0 => Some(&store.boundary).filter(|boundary| !boundary.steps.is_empty()),
-        index => store.history.at(index).ok(),
+    let index = revision.checked_sub(store.compacted)?;
+    if index > 0 {
+        return store.history.at(index).ok();
     }
+    let boundary = Some(&store.boundary).filter(|boundary| index == 0 && !boundary.steps.is_empty());
+    let position = index + store.discarded.len() as i64;
+    (position > 0).then(|| store.discarded.at(position).ok()).flatten().or(boundary)
 }
 
 /// Iterates over the changes to the keys in `range`, in the order of the actions that made them.

@@ -41,7 +41,7 @@ pub fn content_size(key: &[u8], value: &[u8]) -> i64 {
 }
 
 /// A range of keys, as the model represents it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct KeyRange {
     /// The first key.

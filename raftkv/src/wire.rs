@@ -55,6 +55,9 @@ const PURPOSE: &[u8] = b"raftkv client";
 /// The replacement for `PURPOSE` on a connection with authenticated frames.
 const PURPOSE_WITH_MACS: &str = "raftkv client 2";
 
+/// The bit that is set in every session id of a client of commit b166118.
+const RELEASED_SESSION_BIT: i64 = 1 << 40;
+
 type Nonce = [u8; 16];
 
 #[derive(Serialize, Deserialize)]
@@ -150,6 +153,17 @@ pub struct Status {
 #[must_use]
 pub fn is_within_action_limit(command: &Command) -> bool {
     command.then.len().max(command.otherwise.len()).max(command.conditions.len()) <= MAX_ACTIONS
+}
+
+/// Returns a session id that is made from the number `random`, and for which [`checks_every_outcome`] holds.
+pub(crate) fn session_id(random: u64) -> i64 {
+    // Bit 41 keeps the id above all server ids. The shift leaves headroom for the model's signed arithmetic.
+    (random >> 2 | 1 << 41) as i64 & !RELEASED_SESSION_BIT
+}
+
+/// Returns `false` if `session` belongs to a client of commit b166118, which takes a refused put for a successful one.
+pub(crate) fn checks_every_outcome(session: i64) -> bool {
+    session & RELEASED_SESSION_BIT == 0
 }
 
 /// The read half of a connection.

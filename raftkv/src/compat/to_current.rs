@@ -159,6 +159,7 @@ pub(crate) fn store(old: &model::Store, history_limit: i64) -> Store {
         compacted: old.compacted,
         history,
         boundary: Delta { steps: Seq::new(), size: 0 },
+        discarded: Seq::new(),
         history_limit,
         quota: UNCHECKED,
     }

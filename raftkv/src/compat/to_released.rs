@@ -89,18 +89,16 @@ pub(crate) fn outcome(new: &Outcome) -> model::Outcome {
     model::Outcome { met: new.met, possible: new.failure == Failure::None, revision: new.revision, results }
 }
 
-/// Converts a server's reply, or returns `None` if a released client would mistake the reply for a success.
-pub(crate) fn reply(new: &ReplyRecord) -> Option<model::ReplyRecord> {
-    Some(match *new {
+/// Converts a server's reply.
+pub(crate) fn reply(new: &ReplyRecord) -> model::ReplyRecord {
+    match *new {
         ReplyRecord::Redirect { client, leader, number } => model::ReplyRecord::Redirect { client, leader, number },
         ReplyRecord::Forgotten { client, number, seen } => model::ReplyRecord::Forgotten { client, number, seen },
         ReplyRecord::Answer { client, number, outcome: ref new, seen } => match new.failure {
-            // The released `Client::put` does not check `possible`, because its put could not fail.
-            Failure::NoSpace => return None,
             Failure::Evicted => model::ReplyRecord::Forgotten { client, number, seen },
             _ => model::ReplyRecord::Answer { client, number, outcome: outcome(new), seen },
         },
-    })
+    }
 }
 
 /// Returns one change for each key in `range` that a revision changed, from its first content to its last.

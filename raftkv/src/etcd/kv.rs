@@ -114,7 +114,7 @@ impl EtcdService {
         if request.encoded_len() > self.settings.api.max_request_bytes {
             return Err(TOO_LARGE.into());
         }
-        succeeded(self.run_command(command).await?)
+        self.within_quota(self.run_command(command).await?).await
     }
 
     /// Serves a read-only transaction, by running it on a copy of this server's store.

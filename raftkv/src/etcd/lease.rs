@@ -43,7 +43,7 @@ impl lease_server::Lease for EtcdService {
             0 => (host::unique()? >> 1).max(1) as i64,
             id => id,
         };
-        let outcome = succeeded(self.run(Action::Grant { lease: id, ttl }).await?)?;
+        let outcome = self.within_quota(self.run(Action::Grant { lease: id, ttl }).await?).await?;
         let header = Some(self.header(outcome.revision));
         Ok(Response::new(LeaseGrantResponse { header, id, ttl, error: String::new() }))
     }

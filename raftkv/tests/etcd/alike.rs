@@ -7,16 +7,15 @@ use std::time::Duration;
 use raftkv::etcd::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use raftkv::etcd::api::range_request::{SortOrder, SortTarget};
 use raftkv::etcd::api::request_op::Request;
-use raftkv::etcd::api::response_op::Response;
-use raftkv::etcd::api::watch_request::RequestUnion;
+use raftkv::etcd::api::watch_create_request::FilterType;
 use raftkv::etcd::api::{
     CompactionRequest, Compare, DeleteRangeRequest, Event, LeaseGrantRequest, LeaseLeasesRequest, LeaseRevokeRequest,
     LeaseTimeToLiveRequest, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest, WatchCreateRequest,
-    WatchRequest,
 };
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{free_port, Cluster};
+use crate::watches::Watches;
 use crate::{require, Connection};
 
 /// The keys that requests use. There are few, so that requests collide, and some are not valid UTF-8.
@@ -95,15 +94,29 @@ impl RequestGenerator {
         request
     }
 
+    /// Returns a range request that may be for a past, compacted or future revision.
+    fn range_at_any_revision(&mut self, revision: i64) -> RangeRequest {
+        let past = if self.chance(70) { revision + 2 - self.below(12) } else { self.below(revision as u64 + 3) };
+        RangeRequest { revision: if self.chance(40) { past.max(0) } else { 0 }, ..self.range(revision) }
+    }
+
     fn put(&mut self) -> PutRequest {
-        let lease = if self.chance(30) { 1 + self.below(LEASES) } else { 0 };
-        PutRequest {
+        let lease = if self.chance(20) { 1 + self.below(LEASES) } else { 0 };
+        let mut request = PutRequest {
             key: self.key().into(),
             value: self.key().into(),
             lease,
             prev_kv: self.chance(50),
             ..Default::default()
+        };
+        if self.chance(15) {
+            (request.ignore_value, request.ignore_lease) = (self.chance(50), self.chance(50));
+            if self.chance(90) {
+                request.value.clear();
+                request.lease = 0;
+            }
         }
+        request
     }
 
     fn delete(&mut self) -> DeleteRangeRequest {
@@ -111,7 +124,7 @@ impl RequestGenerator {
     }
 
     fn compare(&mut self, revision: i64) -> Compare {
-        let mut compare = Compare { key: self.key().into(), ..Default::default() };
+        let mut compare = Compare { key: self.key().into(), range_end: self.end().into(), ..Default::default() };
         let results = [CompareResult::Equal, CompareResult::Greater, CompareResult::Less, CompareResult::NotEqual];
         compare.set_result(results[self.0.usize(..4)]);
         let past = self.below(revision as u64 + 1);
@@ -127,15 +140,41 @@ impl RequestGenerator {
         compare
     }
 
-    fn operations(&mut self, revision: i64) -> Vec<RequestOp> {
-        let count = self.below(4);
-        let mut operation = || match self.below(4) {
-            0 | 1 => Request::RequestPut(self.put()),
-            // Avoid unbounded ranges: etcd misses their overlap with a put in the same branch, and applies both.
-            2 => Request::RequestDeleteRange(DeleteRangeRequest { range_end: self.key().into(), ..self.delete() }),
-            _ => Request::RequestRange(self.range(revision)),
+    /// Returns a transaction in which others are nested up to `depth` levels deep.
+    fn transaction(&mut self, revision: i64, depth: u8) -> TxnRequest {
+        let compare = (0..self.below(3)).map(|_| self.compare(revision)).collect();
+        let mut operations = || (0..self.below(4)).map(|_| self.operation(revision, depth)).collect();
+        TxnRequest { compare, success: operations(), failure: operations() }
+    }
+
+    fn operation(&mut self, revision: i64, depth: u8) -> RequestOp {
+        let request = match self.below(8) {
+            0..=2 => Request::RequestPut(self.put()),
+            3 => Request::RequestDeleteRange(self.delete()),
+            4 | 5 if depth > 0 => Request::RequestTxn(self.transaction(revision, depth - 1)),
+            _ => Request::RequestRange(self.range_at_any_revision(revision)),
         };
-        (0..count).map(|_| RequestOp { request: Some(operation()) }).collect()
+        RequestOp { request: Some(request) }
+    }
+
+    /// Returns a transaction that etcd can run. It crashes on a put that keeps the value or the lease of a key that the
+    /// same transaction has deleted.
+    fn safe_transaction(&mut self, revision: i64) -> TxnRequest {
+        loop {
+            let request = self.transaction(revision, 2);
+            let text = format!("{request:?}");
+            let keeps = text.contains("ignore_value: true") || text.contains("ignore_lease: true");
+            if !keeps || !text.contains("DeleteRange") {
+                return request;
+            }
+        }
+    }
+
+    fn watch(&mut self, start_revision: i64) -> WatchCreateRequest {
+        let filter = [FilterType::Noput, FilterType::Nodelete][self.0.usize(..2)];
+        let filters = Vec::from_iter(self.chance(30).then_some(filter.into()));
+        let (key, range_end, prev_kv) = (self.key().into(), self.end().into(), self.chance(50));
+        WatchCreateRequest { key, range_end, start_revision, filters, prev_kv, ..Default::default() }
     }
 }
 
@@ -147,7 +186,7 @@ fn normalize_header(header: &mut Option<ResponseHeader>) {
 }
 
 /// Sends the random request with seed `number`, updates `revision`, and returns the normalized response as text.
-async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i64) -> String {
+async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i64, may_compact: bool) -> String {
     let mut random = RequestGenerator(fastrand::Rng::with_seed(number));
     let now = *revision;
     macro_rules! call {
@@ -165,38 +204,10 @@ async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i6
         };
     }
     match random.below(20) {
-        0..=4 => call!(kv.put(random.put()), response => {}),
-        5 => {
-            let mut request = random.put();
-            (request.ignore_value, request.ignore_lease) = (random.chance(50), random.chance(50));
-            if random.chance(70) {
-                request.value.clear();
-                request.lease = 0;
-            }
-            call!(kv.put(request), response => {})
-        }
-        6..=8 => {
-            let mut request = random.range(now);
-            if random.chance(50) {
-                request.revision = random.below(now as u64 + 3);
-            }
-            call!(kv.range(request), response => {})
-        }
-        9 | 10 => call!(kv.delete_range(random.delete()), response => {}),
-        11..=15 => {
-            let compare = (0..random.below(3)).map(|_| random.compare(now)).collect();
-            let request = TxnRequest { compare, success: random.operations(now), failure: random.operations(now) };
-            call!(kv.txn(request), response => {
-                for operation in &mut response.responses {
-                    match &mut operation.response {
-                        Some(Response::ResponseRange(range)) => range.header = None,
-                        Some(Response::ResponsePut(put)) => put.header = None,
-                        Some(Response::ResponseDeleteRange(delete)) => delete.header = None,
-                        _ => {}
-                    }
-                }
-            })
-        }
+        0..=5 => call!(kv.put(random.put()), response => {}),
+        6..=8 => call!(kv.range(random.range_at_any_revision(now)), response => {}),
+        9 => call!(kv.delete_range(random.delete()), response => {}),
+        10..=15 => call!(kv.txn(random.safe_transaction(now)), response => {}),
         16 => {
             let (ttl, id) = (1000 + random.below(5), 1 + random.below(LEASES));
             call!(lease.lease_grant(LeaseGrantRequest { ttl, id }), response => {})
@@ -205,8 +216,8 @@ async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i6
             let id = 1 + random.below(LEASES);
             call!(lease.lease_revoke(LeaseRevokeRequest { id }), response => {})
         }
-        18 if random.chance(30) => {
-            let revision = random.below(now as u64 + 2);
+        18 if may_compact && random.chance(30) => {
+            let revision = (now + 2 - random.below(20)).max(2);
             call!(kv.compact(CompactionRequest { revision, physical: true }), response => {})
         }
         18 => call!(lease.lease_leases(LeaseLeasesRequest {}), response => {
@@ -222,28 +233,25 @@ async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i6
     }
 }
 
-/// Returns the watch events of all keys from revision `from` to at least `until`, sorted by revision and key.
-async fn events(to: &mut Connection, from: i64, until: i64) -> Vec<Event> {
-    let create = WatchCreateRequest {
-        key: vec![0].into(),
-        range_end: vec![0].into(),
-        start_revision: from,
-        prev_kv: true,
-        ..Default::default()
-    };
-    let request = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
-    let requests =
-        futures_util::StreamExt::chain(futures_util::stream::iter([request]), futures_util::stream::pending());
-    let mut responses = to.watch.watch(requests).await.expect("the request succeeds").into_inner();
-    let mut events = Vec::new();
-    let position = |event: &Event| event.kv.as_ref().map(|kv| (kv.mod_revision, kv.key.clone())).unwrap_or_default();
-    while events.last().map_or(0, |event| position(event).0) < until {
-        let response = responses.message().await.expect("the stream is open").expect("the stream has another message");
-        assert!(!response.canceled, "{response:?}");
+/// Returns the reason for which `request` is refused, or its events up to the put and the deletion of its key that
+/// follow the random requests at revision `until`.
+async fn events(to: &mut Connection, request: WatchCreateRequest, until: i64) -> Result<Vec<Event>, String> {
+    let mut watches = Watches::open(to).await;
+    let created = watches.create(request).await;
+    if created.canceled {
+        return Err(created.cancel_reason);
+    }
+    let mut events: Vec<Event> = Vec::new();
+    let revision = |event: &Event| event.kv.as_ref().map_or(0, |kv| kv.mod_revision);
+    while events.last().is_none_or(|event| revision(event) <= until) {
+        let response = watches.next().await;
+        if response.canceled {
+            return Err(format!("compacted at {}", response.compact_revision));
+        }
         events.extend(response.events);
     }
-    events.sort_by_key(position);
-    events
+    events.retain(|event| revision(event) <= until);
+    Ok(events)
 }
 
 #[tokio::test]
@@ -260,23 +268,27 @@ async fn responses_match_etcd() {
         }
     };
     timeout(STARTUP_TIMEOUT, started).await.expect("etcd starts");
-    let (mut revision, mut our_revision) = (1, 1);
-    for number in (0..count).map(|number| seed << 32 | number) {
-        let expected = send_random_request(&mut theirs, number, &mut revision).await;
-        let actual = send_random_request(&mut ours, number, &mut our_revision).await;
+    let (mut revision, mut our_revision, mut last_compaction) = (1, 1, 1);
+    // The last fifth compacts nothing, so that watches can replay it.
+    for number in 0..count {
+        let may_compact = number < count * 4 / 5;
+        let expected = send_random_request(&mut theirs, seed << 32 | number, &mut revision, may_compact).await;
+        let actual = send_random_request(&mut ours, seed << 32 | number, &mut our_revision, may_compact).await;
         assert_eq!(actual, expected, "request {number} at revision {revision}");
+        last_compaction = if may_compact { revision } else { last_compaction };
     }
-    // Compare watch events only from here on, because earlier revisions may have been compacted.
-    let from = revision + 1;
-    for number in 0..50 {
-        let success = RequestGenerator(fastrand::Rng::with_seed(number)).operations(revision);
-        let request = TxnRequest { success, ..Default::default() };
-        let _ = (theirs.kv.txn(request.clone()).await, ours.kv.txn(request).await);
+    // Every watch gets an event after the random ones.
+    for to in [&mut theirs, &mut ours] {
+        for key in KEYS {
+            to.kv.put(PutRequest { key: key.into(), ..Default::default() }).await.expect("the request succeeds");
+            let delete = DeleteRangeRequest { key: key.into(), ..Default::default() };
+            to.kv.delete_range(delete).await.expect("the request succeeds");
+        }
     }
-    let put = PutRequest { key: "end".into(), ..Default::default() };
-    let end =
-        theirs.kv.put(put.clone()).await.expect("the request succeeds").into_inner().header.map_or(0, |h| h.revision);
-    ours.kv.put(put).await.expect("the request succeeds");
-    let (expected, actual) = (events(&mut theirs, from, end).await, events(&mut ours, from, end).await);
-    assert_eq!(actual, expected);
+    let mut random = RequestGenerator(fastrand::Rng::with_seed(seed));
+    for number in 0..20 {
+        let request = random.watch(if number == 0 { 1 } else { last_compaction + 1 });
+        let expected = events(&mut theirs, request.clone(), revision).await;
+        assert_eq!(events(&mut ours, request.clone(), revision).await, expected, "{request:?}");
+    }
 }

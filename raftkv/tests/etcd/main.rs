@@ -13,6 +13,7 @@ mod port;
 mod services;
 mod session;
 mod tls;
+mod watches;
 
 use std::process::Command;
 
