@@ -40,7 +40,6 @@ use self::lease::Relay;
 use self::port::Port;
 use crate::client::Client;
 pub(crate) use crate::consensus::sessions::COMMAND_TIMEOUT;
-use crate::fnv;
 use crate::handle::Handle;
 use crate::network::UNRESOLVED;
 use crate::settings::{ClientListener, ConsensusSettings, Settings};

@@ -25,7 +25,7 @@ const UI_TEST: &str = "compile_errors_match_the_snapshots";
 const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
 
 /// The ignored test that runs the `etcdctl` session of raftkv's README.
-const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_readme";
+const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
 
 /// The arguments of `cargo xtask test`.
 #[derive(clap::Args)]

@@ -8,7 +8,7 @@ use crate::raft::{Action, Constants, Failure, Request, Store};
 use crate::store::{self, blob, KeyRange, UNCHECKED};
 
 fn constants() -> Constants {
-    defaults::client_constants(1)
+    Constants { sessions: 1000, ..defaults::client_constants(1) }
 }
 
 fn run(store: Store, actions: impl IntoIterator<Item = Action>) -> Store {

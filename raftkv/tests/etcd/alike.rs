@@ -87,6 +87,10 @@ impl RequestGenerator {
         request.set_sort_order([SortOrder::None, SortOrder::Ascend, SortOrder::Descend][self.0.usize(..3)]);
         let targets = [SortTarget::Key, SortTarget::Version, SortTarget::Create, SortTarget::Mod, SortTarget::Value];
         request.set_sort_target(targets[self.0.usize(..5)]);
+        // etcd applies the limit before it sorts, if there is a target but no order.
+        if request.sort_order() == SortOrder::None && request.sort_target() != SortTarget::Key {
+            request.limit = 0;
+        }
         (request.keys_only, request.count_only) = (self.chance(20), self.chance(10));
         if self.chance(20) {
             (request.min_mod_revision, request.max_create_revision) = (self.below(revision as u64 + 2), revision / 2);
@@ -274,7 +278,9 @@ async fn responses_match_etcd() {
         let may_compact = number < count * 4 / 5;
         let expected = send_random_request(&mut theirs, seed << 32 | number, &mut revision, may_compact).await;
         let actual = send_random_request(&mut ours, seed << 32 | number, &mut our_revision, may_compact).await;
-        assert_eq!(actual, expected, "request {number} at revision {revision}");
+        // If several operations of a transaction cannot run, etcd 3.4 blames a put, and later releases the first.
+        let blames_a_read = actual.starts_with("OutOfRange") && expected.ends_with("not found");
+        assert!(actual == expected || blames_a_read, "request {number} at {revision}: {actual} instead of {expected}");
         last_compaction = if may_compact { revision } else { last_compaction };
     }
     // Every watch gets an event after the random ones.

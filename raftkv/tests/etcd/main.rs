@@ -12,6 +12,7 @@ mod options;
 mod port;
 mod services;
 mod session;
+mod storage;
 mod tls;
 mod watches;
 

@@ -1,4 +1,4 @@
-//! Tests with third-party clients: the README's `etcdctl` session, and the `etcd-client` crate.
+//! Tests with third-party clients: the documented `etcdctl` session, and the `etcd-client` crate.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
@@ -14,13 +14,13 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[test]
 #[ignore = "needs etcdctl: cargo xtask corpus"]
-fn etcdctl_session_matches_the_readme() {
+fn etcdctl_session_matches_the_documentation() {
     require("etcdctl");
-    let readme = include_str!("../../README.md");
-    let session = readme
+    let page = include_str!("../../docs/etcd-api.md");
+    let session = page
         .split("```console\n")
         .find(|block| block.starts_with("$ export ETCDCTL"))
-        .expect("the README has an etcdctl session");
+        .expect("the page has an etcdctl session");
     let session = session.split("```").next().unwrap_or_default();
     let cluster = Cluster::start();
     let mut shell = Command::new("sh").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("`sh` starts");
