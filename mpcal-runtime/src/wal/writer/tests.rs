@@ -186,3 +186,15 @@ async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
     assert_eq!(inline_flushes(|log| log.fail(&io::Error::other("the disk is broken"))), 0);
     assert_eq!(inline_flushes(|log| log.pending.lock().closed = true), 0);
 }
+
+#[tokio::test]
+async fn a_large_record_does_not_keep_its_buffer() {
+    let wal = Wal::on(LatencyDisk::default());
+    let large = crate::wal::Entry::whole(&"value".into(), &"x".repeat(2 * RETAINED_CAPACITY));
+    wal.wait_flushed(wal.append(&[large])).await;
+    while wal.0.writer.lock().is_none() {
+        tokio::task::yield_now().await;
+    }
+    let writing = wal.0.writer.lock().as_ref().map_or(0, |writer| writer.bytes.capacity());
+    assert!(writing + wal.0.pending.lock().bytes.capacity() < RETAINED_CAPACITY);
+}
