@@ -58,7 +58,7 @@ const FAULTS: &[Fault] = &[
         constants: &[],
         text: "(self :> Last(snapshot, log)) @@ match",
         replacement: "(self :> Last(snapshot, all)) @@ match",
-        violates: "NothingCanBeUndone",
+        violates: "CommittedIsOnDisk",
     },
     Fault {
         description: "a leader reads without confirming its leadership",
