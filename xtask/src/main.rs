@@ -11,6 +11,7 @@ mod compare_routes;
 mod compare_tlc;
 mod compat;
 mod corpus;
+mod etcd_clients;
 mod examples;
 mod fuzz;
 mod install;
@@ -121,6 +122,16 @@ enum Task {
     ///
     /// Needs `etcd` and `etcdctl`: on Debian, the packages etcd-server and etcd-client.
     CompareEtcd(compare_etcd::Arguments),
+    /// Run kube-apiserver on three raftkv servers with mutual TLS, inject faults, and check that no object and no watch
+    /// event is lost or repeated
+    ///
+    /// Needs Linux and `kube-apiserver`, from conda-forge's package kubernetes-server. Everything listens on loopback.
+    Kubernetes(etcd_clients::Kubernetes),
+    /// Run CoreDNS and Patroni on three raftkv servers
+    ///
+    /// Needs Linux, `coredns`, `patroni` and PostgreSQL. Everything listens on loopback. If root runs this command,
+    /// Patroni and PostgreSQL run as the user `nobody`.
+    EtcdClients(etcd_clients::EtcdClients),
 }
 
 fn run(task: Task) -> anyhow::Result<()> {
@@ -141,6 +152,8 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Pictures { only } => pictures::redraw(&only),
         Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
+        Task::Kubernetes(kubernetes) => kubernetes.run(),
+        Task::EtcdClients(clients) => clients.run(),
     }
 }
 

@@ -1,13 +1,12 @@
-//! The clients of the fault test. Each sends random commands, over raftkv's protocol or etcd's API, and records a
-//! history.
+//! Clients that send random commands, over raftkv's protocol or etcd's API, and record a history for the
+//! linearizability check.
 
 use std::error::Error;
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use fastrand::Rng;
 use mpcal_check::linearizability::Operation;
 use raftkv::client::{Client, Entry};
 use raftkv::etcd::api::kv_client::KvClient;
@@ -15,17 +14,19 @@ use raftkv::etcd::api::{DeleteRangeRequest, KeyValue, PutRequest, RangeRequest};
 use tonic::transport::Channel;
 use tonic::Status;
 
+use crate::context::{Context, CLIENTS_PER_ROUND, REQUEST_TIMEOUT};
 use crate::history::{HistoryEntry, KeyCommand};
+use crate::servers::SERVERS;
 
 /// The number of keys in use at any time.
 const KEYS: u64 = 4;
 /// The number of seconds after which the clients move to new keys. An operation whose response was lost stays pending
 /// forever, and the linearizability check can handle only a few of them per key.
 const KEY_ROTATION_SECONDS: u64 = 3;
-/// The request timeout. After a timeout the command's outcome is unknown, and the client continues under a new id.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay between two commands of one client.
-const THINK_TIME: Duration = Duration::from_millis(20);
+const THINK_TIME: Duration = Duration::from_millis(30);
+/// The delay after an error, which limits the number of pending operations.
+const BACKOFF: Duration = Duration::from_millis(400);
 
 /// A client's connection to the cluster under test.
 #[derive(Clone)]
@@ -37,10 +38,11 @@ pub enum Store {
 }
 
 impl Store {
-    /// Creates clients of etcd's API for the servers on `ports`.
-    pub fn etcd(ports: &[u16]) -> Self {
-        let channel = |port| Channel::from_shared(format!("http://127.0.0.1:{port}")).expect("the address is valid");
-        Self::Etcd(ports.iter().map(|port| KvClient::new(channel(port).connect_lazy())).collect())
+    /// Creates clients of etcd's API for all servers, in a random order.
+    pub fn etcd(context: &mut Context) -> Self {
+        let mut clients: Vec<_> = context.endpoints.channels[..SERVERS].iter().cloned().map(KvClient::new).collect();
+        context.rng.shuffle(&mut clients);
+        Self::Etcd(clients)
     }
 
     async fn send(&mut self, input: &KeyCommand) -> CallResult {
@@ -50,7 +52,12 @@ impl Store {
                 let answer = match tokio::time::timeout(REQUEST_TIMEOUT, call(&mut servers[0], input)).await {
                     Ok(Ok(output)) => return CallResult::Completed(output),
                     Ok(Err(status)) if is_refused(&status) => CallResult::Refused,
-                    _ => CallResult::Lost,
+                    // A server may fail each command at once, for example while it has no leader.
+                    Ok(Err(_)) => {
+                        tokio::time::sleep(BACKOFF).await;
+                        CallResult::Lost
+                    }
+                    Err(_) => CallResult::Lost,
                 };
                 servers.rotate_left(1);
                 answer
@@ -100,40 +107,30 @@ async fn call(server: &mut KvClient<Channel>, input: &KeyCommand) -> Result<Opti
     }
 }
 
-/// One client of the fault test, with the state that it shares with the other clients.
-pub struct ClientLoop {
-    pub id: u64,
-    /// The total number of clients.
-    pub clients: u64,
-    pub start: Instant,
-    /// The number of completed commands across all clients.
-    pub answered: Arc<AtomicU64>,
-    pub end: Arc<AtomicBool>,
-}
-
-impl ClientLoop {
-    /// Sends random commands one at a time until `end` is set, and returns the client's history.
-    pub async fn run(self, mut store: Store, mut rng: Rng) -> Vec<HistoryEntry> {
-        let Self { id, clients, start, answered, end } = self;
-        let (mut history, mut incarnation): (Vec<HistoryEntry>, u64) = (Vec::new(), 0);
-        while !end.load(Ordering::Relaxed) {
-            tokio::time::sleep(THINK_TIME).await;
-            let key = start.elapsed().as_secs() / KEY_ROTATION_SECONDS * KEYS + rng.u64(..KEYS);
-            let command = KeyCommand::new(rng.u64(..3), key, format!("{id}/{}", history.len()));
-            let called = start.elapsed();
-            let (client, answer) = (id + incarnation * clients, store.send(&command).await);
-            incarnation += u64::from(matches!(answer, CallResult::Lost));
-            let returned = match answer {
-                CallResult::Completed(output) => {
-                    answered.fetch_add(1, Ordering::Relaxed);
-                    Some((output, start.elapsed()))
-                }
-                CallResult::Lost if !matches!(command, KeyCommand::Get(_)) => None,
-                // A lost read or a refused command has no effect, so it is left out of the history.
-                CallResult::Lost | CallResult::Refused => continue,
-            };
-            history.push(Operation { client, input: command, called, returned });
-        }
-        history
+/// Sends random commands one at a time until the client is stopped, and returns its history. `answered` counts the
+/// completed commands.
+pub async fn run(mut context: Context, mut store: Store, answered: Arc<AtomicU64>) -> Vec<HistoryEntry> {
+    let (id, start, mut history, mut incarnation) = (context.id, context.start, Vec::new(), 0);
+    // Commands of earlier clients may still take effect, so no key of theirs is used.
+    let first_period = id / CLIENTS_PER_ROUND * 1_000_000;
+    while !context.is_stopped() {
+        tokio::time::sleep(THINK_TIME).await;
+        let key = (first_period + start.elapsed().as_secs() / KEY_ROTATION_SECONDS) * KEYS + context.rng.u64(..KEYS);
+        let command = KeyCommand::new(context.rng.u64(..3), key, format!("{id}/{}", history.len()));
+        let called = start.elapsed();
+        let (client, answer) = (id + incarnation * CLIENTS_PER_ROUND, store.send(&command).await);
+        // After a lost response, the client continues under a new id.
+        incarnation += u64::from(matches!(answer, CallResult::Lost));
+        let returned = match answer {
+            CallResult::Completed(output) => {
+                answered.fetch_add(1, Ordering::Relaxed);
+                Some((output, start.elapsed()))
+            }
+            CallResult::Lost if !matches!(command, KeyCommand::Get(_)) => None,
+            // A lost read or a refused command has no effect, so it is left out of the history.
+            CallResult::Lost | CallResult::Refused => continue,
+        };
+        history.push(Operation { client, input: command, called, returned });
     }
+    history
 }
