@@ -33,7 +33,7 @@ pub struct Violation(pub Guarantee, pub String);
 
 impl Violation {
     /// Returns `true` if etcd 3.4.23 is known to violate the guarantee: its progress notifications can overtake events,
-    /// and a deposed leader goes on renewing, reporting and revoking leases.
+    /// and a leader that lags or has been deposed answers requests about leases from its local state.
     pub fn is_known_in_etcd(&self) -> bool {
         matches!(self.0, Guarantee::Bookmarkable | Guarantee::LeaseLasts | Guarantee::LeaseStaysGone)
     }
