@@ -89,11 +89,6 @@ impl Cluster {
         cluster
     }
 
-    /// Gives `server` its own configuration file, in which each other server has the peer port that `peer` returns.
-    pub fn set_peer_ports(&self, server: usize, peer: impl Fn(usize) -> u16) {
-        self.write(&own_config(server), |other| if other == server { self.ports[2 * other] } else { peer(other) });
-    }
-
     fn write(&self, name: &str, peer: impl Fn(usize) -> u16) {
         let servers = (0..3).map(|server| {
             let (clients, etcd) = (self.ports[2 * server + 1], self.etcd[server]);
@@ -178,12 +173,6 @@ impl Cluster {
         if let Some(mut child) = self.servers[server].take() {
             child.kill().expect("the process can be killed");
             child.wait().expect("the process can be waited for");
-            if !self.environment.is_empty() {
-                // libfaketime removes its shared memory only on a clean exit.
-                for name in ["faketime_shm_", "sem.faketime_sem_"] {
-                    let _ = fs::remove_file(format!("/dev/shm/{name}{}", child.id()));
-                }
-            }
         }
     }
 
@@ -192,19 +181,6 @@ impl Cluster {
         let sent =
             Command::new("kill").args([signal, &child.id().to_string()]).status().expect("`kill` is on the PATH");
         assert!(sent.success(), "{signal} cannot be sent");
-    }
-
-    /// Allows or blocks a server's file writes by changing its file size limit. Returns `true` on success.
-    pub fn set_writable(&self, server: usize, writable: bool) -> bool {
-        let Some(child) = &self.servers[server] else { return false };
-        let limit = if writable { "--fsize=unlimited" } else { "--fsize=0:unlimited" };
-        let limited = Command::new("prlimit").args(["--pid", &child.id().to_string(), limit]).output();
-        limited.is_ok_and(|output| output.status.success())
-    }
-
-    /// Returns `true` if the server's process is running.
-    pub fn is_alive(&mut self, server: usize) -> bool {
-        self.servers[server].as_mut().is_some_and(|child| matches!(child.try_wait(), Ok(None)))
     }
 
     pub fn client(&self, arguments: &[&str]) -> Output {
@@ -222,15 +198,5 @@ impl Cluster {
     /// Waits until there is a leader, and returns its index.
     pub fn leader(&self) -> usize {
         self.json(&["members"])["leader"].as_u64().expect("the leader is a number") as usize - 1
-    }
-
-    /// Returns the index of a server that considers itself the leader, without waiting. Always `None` for etcd.
-    pub fn leader_now(&self) -> Option<usize> {
-        if self.system == System::Etcd {
-            return None;
-        }
-        let all = self.json(&["status"]);
-        let mut leaders = all.as_array()?.iter().filter(|status| status["leader"] == status["server"]);
-        leaders.find_map(|status| status["leader"].as_u64()).map(|leader| leader as usize - 1)
     }
 }

@@ -201,7 +201,10 @@ impl Servers {
             let ports = [("peers", peers), ("clients", other.second_client), ("etcd", other.client)];
             format!("[[server]]\n{}", ports.map(|(key, port)| format!("{key} = '127.0.0.1:{port}'\n")).concat())
         });
-        let (file, settings) = (format!("{}.toml", name(server)), "data = 'data'\nsecret_file = 'secret'\nkeep = 50\n");
+        let (file, settings) = (
+            format!("{}.toml", name(server)),
+            "data = 'data'\nsecret_file = 'secret'\nkeep = 50\n[options]\nallow-anonymous = true\n",
+        );
         fs::write(self.directory.join(&file), settings.to_owned() + &tables.collect::<String>())?;
         if !self.secret().exists() {
             fs::write(self.secret(), "known to servers and clients")?;
