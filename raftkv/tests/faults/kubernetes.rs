@@ -22,7 +22,7 @@ use crate::cluster::free_port;
 use crate::http::HttpClient;
 use crate::injector::Injector;
 use crate::process::{in_directory, Process};
-use crate::servers::{Profile, Servers, System, SERVERS};
+use crate::servers::{Profile, Servers, System, SERVERS, TIMEOUT};
 
 /// The resource that the API server does not cache.
 const UNCACHED: &str = "secrets";
@@ -109,7 +109,8 @@ async fn start_apiserver(servers: &mut Servers, directory: &Path) -> Result<(Pro
         Ok(()) => api.text("GET", "/readyz", &Value::Null).await.map(|_| Ok(())),
         Err(exit) => Ok(Err(exit)),
     };
-    servers.until("kube-apiserver is ready", is_ready).await??;
+    // The API server first creates hundreds of objects, one after the other.
+    servers.until_within(5 * TIMEOUT, "kube-apiserver is ready", is_ready).await??;
     let version = api.json("GET", "/version", &Value::Null).await?;
     println!("kube-apiserver {} is ready on {endpoints}", version["gitVersion"].as_str().unwrap_or_default());
     Ok((process, api))

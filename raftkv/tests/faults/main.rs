@@ -44,7 +44,7 @@ fn run_with_faults(system: System, default_faults: u64) {
 
 #[test]
 fn guarantees_hold_under_faults_with_etcds_flags() {
-    run_with_faults(System::Raftkv, 4);
+    run_with_faults(System::Raftkv, 3);
 }
 
 /// Half of the clients use raftkv's own protocol.

@@ -273,7 +273,17 @@ impl Servers {
 
     /// Repeats `attempt` until it succeeds, while supervising the servers. Each attempt gets more time than the last.
     /// `goal` completes the sentence "timed out waiting until".
-    pub async fn until<T>(&mut self, goal: &str, mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    pub async fn until<T>(&mut self, goal: &str, attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+        self.until_within(TIMEOUT, goal, attempt).await
+    }
+
+    /// Repeats `attempt` like [`until`](Self::until), for at most `limit`.
+    pub async fn until_within<T>(
+        &mut self,
+        limit: Duration,
+        goal: &str,
+        mut attempt: impl AsyncFnMut() -> Result<T>,
+    ) -> Result<T> {
         let start = Instant::now();
         loop {
             self.supervise()?;
@@ -282,7 +292,7 @@ impl Servers {
                 Ok(Err(error)) => format!("{error:#}"),
                 Err(_) => "no response".to_owned(),
             };
-            if start.elapsed() > TIMEOUT {
+            if start.elapsed() > limit {
                 bail!("timed out waiting until {goal}: {error}");
             }
             sleep(Duration::from_millis(25) + start.elapsed() / 50).await;
