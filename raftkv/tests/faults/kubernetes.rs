@@ -139,14 +139,17 @@ async fn create_large_secret(servers: &mut Servers, api: &HttpClient, name: &str
 async fn report_features(servers: &mut Servers, api: &HttpClient) -> Result<()> {
     let metrics =
         servers.until("the metrics are read", async || api.text("GET", "/metrics", &Value::Null).await).await?;
-    let reads = |label: &str| -> f64 {
+    let reads = |label: &str| -> u64 {
         let series = metrics.lines().filter(|line| line.starts_with("apiserver_watch_cache_consistent_read_total{"));
-        series.filter(|line| line.contains(label)).filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum()
+        series
+            .filter(|line| line.contains(label))
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
+            .sum::<f64>() as u64
     };
     match (reads("fallback=\"false\""), reads("fallback=\"true\"")) {
-        (0.0, _) => println!("consistent reads from cache: not active"),
+        (0, _) => println!("consistent reads from cache: not active"),
         (cached, fallbacks) => {
-            println!("consistent reads from cache: active ({cached} reads, {fallbacks:.0} fallbacks)")
+            println!("consistent reads from cache: active ({cached} reads, {fallbacks} fallbacks)")
         }
     }
     let path = "/api/v1/namespaces?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
