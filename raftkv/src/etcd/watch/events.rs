@@ -8,7 +8,7 @@ use crate::etcd::api::event::EventType;
 use crate::etcd::api::watch_create_request::FilterType;
 use crate::etcd::api::{Event, KeyValue, WatchCreateRequest};
 use crate::etcd::range;
-use crate::raft::{Blob, Change, Store};
+use crate::raft::{Blob, Content, Delta, Store};
 use crate::state;
 use crate::store::KeyRange;
 
@@ -63,8 +63,9 @@ impl Watch {
     pub(super) fn take_events(&self, store: &Store, revisions: &mut RangeInclusive<i64>) -> Option<Vec<Event>> {
         let (mut events, mut length) = (Vec::new(), 0);
         for revision in (self.start.max(*revisions.start())..=*revisions.end()).take(BATCH_REVISIONS) {
-            let changes = state::changes(state::delta(store, revision)?, &self.range);
-            let new = changes.filter_map(|(key, change)| self.event(revision, &key, change));
+            let delta = state::delta(store, revision)?;
+            let changes = state::changes(delta, &self.range);
+            let new = changes.filter_map(|(key, change)| self.event(revision, delta, &key, &change.after));
             events.extend(new.inspect(|event| length += event.encoded_len()));
             *revisions = revision + 1..=*revisions.end();
             if length >= BATCH_BYTES {
@@ -75,7 +76,7 @@ impl Watch {
         Some(events)
     }
 
-    fn event(&self, revision: i64, key: &Blob, Change { before, after }: &Change) -> Option<Event> {
+    fn event(&self, revision: i64, delta: &Delta, key: &Blob, after: &Content) -> Option<Event> {
         let (kind, kv) = match after.version {
             0 if self.deletes => {
                 (EventType::Delete, KeyValue { key: (**key).clone(), mod_revision: revision, ..KeyValue::default() })
@@ -83,8 +84,11 @@ impl Watch {
             1.. if self.puts => (EventType::Put, range::key_value(key, after)),
             _ => return None,
         };
-        let has_previous = self.previous && before.version > 0 && revision > self.compacted;
-        Some(Event { r#type: kind.into(), kv: Some(kv), prev_kv: has_previous.then(|| range::key_value(key, before)) })
+        // As in etcd, the previous value is that of the previous revision, even if this one changes the key twice.
+        let has_previous = self.previous && after.version != 1 && revision > self.compacted;
+        let first = has_previous.then(|| delta.steps.iter().find_map(|step| step.get(key))).flatten();
+        let before = first.map(|change| &change.before).filter(|before| before.version > 0);
+        Some(Event { r#type: kind.into(), kv: Some(kv), prev_kv: before.map(|before| range::key_value(key, before)) })
     }
 }
 
