@@ -4,6 +4,7 @@
 //! numbers. A failing input is shrunk by shrinking that sequence: fewer or smaller numbers generate a simpler input.
 
 mod compiled;
+mod generated;
 mod judge;
 
 use std::fmt;
@@ -25,6 +26,8 @@ pub enum InputKind {
     Compiled,
     /// Models with mapping macros, procedures and all statements. The interpreter's state count is compared with TLC's.
     Models,
+    /// The same models compiled to Rust. The generated code's state space is compared with the interpreter's.
+    Generated,
     /// Plain PlusCal algorithms. The states of this compiler's translation are compared with those of `pcal.trans`
     /// alone.
     Algorithms,
@@ -32,15 +35,16 @@ pub enum InputKind {
 
 impl InputKind {
     /// All input kinds.
-    pub const ALL: [Self; 4] = [Self::Expressions, Self::Compiled, Self::Models, Self::Algorithms];
+    pub const ALL: [Self; 5] = [Self::Expressions, Self::Compiled, Self::Models, Self::Generated, Self::Algorithms];
 
-    /// Returns the number of inputs to check in one TLC run.
+    /// Returns the number of inputs to check in one run of TLC or rustc.
     #[must_use]
     pub fn batch_size(self) -> u64 {
         match self {
             Self::Expressions => 1000,
             Self::Compiled => 100,
             Self::Models | Self::Algorithms => 50,
+            Self::Generated => 25,
         }
     }
 
@@ -48,7 +52,7 @@ impl InputKind {
     fn make(self, seed: u64, numbers: RandomSource) -> Input {
         let (text, numbers) = match self {
             Self::Expressions | Self::Compiled => expression_of(numbers),
-            Self::Models => generate::model_of("model", seed, numbers),
+            Self::Models | Self::Generated => generate::model_of("model", seed, numbers),
             Self::Algorithms => {
                 let (plain, numbers) = Plain::of("plain", numbers, false);
                 (plain.as_block("plain"), numbers)
@@ -64,6 +68,7 @@ impl fmt::Display for InputKind {
             Self::Expressions => "expressions",
             Self::Compiled => "compiled",
             Self::Models => "models",
+            Self::Generated => "generated",
             Self::Algorithms => "algorithms",
         })
     }
@@ -105,7 +110,7 @@ pub struct FuzzReport {
 impl fmt::Display for FuzzReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { equal, errors, skipped, different } = self;
-        write!(f, "{equal} agree with TLC, {errors} errors in both, {skipped} skipped, {} different", different.len())
+        write!(f, "{equal} agree, {errors} errors in both, {skipped} skipped, {} different", different.len())
     }
 }
 
@@ -158,6 +163,7 @@ fn compare_batch(tools: &Tools, kind: InputKind, inputs: &[Input]) -> Vec<FuzzOu
         InputKind::Expressions => judge::expressions(tools, NAMES, None, &texts),
         InputKind::Compiled => judge::compiled(tools, NAMES, &texts),
         InputKind::Models => judge::models(tools, &texts, false),
+        InputKind::Generated => generated::models(&texts),
         InputKind::Algorithms => judge::models(tools, &texts, true),
     }
 }
@@ -170,8 +176,8 @@ const ROUNDS: usize = 60;
 /// Shrinks a failing input. Returns the smallest input found that still disagrees with TLC.
 #[must_use]
 pub fn shrink(tools: &Tools, kind: InputKind, mut difference: Difference) -> Difference {
-    // Do not shrink compiled expressions: every round would have to run rustc.
-    if kind == InputKind::Compiled {
+    // Do not shrink compiled inputs: every round would have to run rustc.
+    if matches!(kind, InputKind::Compiled | InputKind::Generated) {
         return difference;
     }
     let mut from = 0;

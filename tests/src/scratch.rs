@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 
 use crate::programs::library;
 
-/// A crate in the tests' temporary directory. It can use `mpcal_runtime` and `tokio`.
+/// A crate in the tests' temporary directory. It can use `mpcal_runtime`, `postcard` and `tokio`.
 #[derive(Clone, Debug)]
 pub struct Scratch {
     directory: PathBuf,
@@ -47,7 +47,7 @@ impl Scratch {
     /// dependency.
     fn rustc(&self, emit: &str) -> Output {
         let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        for name in ["mpcal_runtime", "tokio"] {
+        for name in ["mpcal_runtime", "postcard", "tokio"] {
             rustc.arg(format!("--extern={name}={}", library(name).display()));
             rustc.arg(format!("-Ldependency={}", library(name).with_file_name("").display()));
         }

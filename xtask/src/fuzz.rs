@@ -17,6 +17,8 @@ pub(crate) enum Kind {
     Compiled,
     /// Models with mapping macros, procedures and all statements; compares their states
     Models,
+    /// The same models compiled to Rust; compares their states with the interpreter's
+    Generated,
     /// Plain PlusCal algorithms; compares their states with and without this compiler
     Algorithms,
 }
