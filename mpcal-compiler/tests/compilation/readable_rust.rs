@@ -79,6 +79,12 @@ fn idioms_have_direct_translations() {
 }
 
 #[test]
+fn a_function_with_one_entry_is_built_without_a_set() {
+    let body = "a: with (f = [k \\in {n} |-> n + 1], g = [k \\in {n} |-> k]) { out := f[n] + g[n] };";
+    assert_has(&rust_of("", "", body), &["let f = rt::single(&self.state.n,", "let g = rt::function("]);
+}
+
+#[test]
 fn a_quantifier_does_not_capture_a_renamed_local() {
     let macros =
         "macro Inner(c) { with (R = [a |-> 1]) { if (n = 0) { await \\E r \\in {[a |-> 5]} : r.a > R.a + c } } }

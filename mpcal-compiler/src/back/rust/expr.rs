@@ -446,6 +446,9 @@ impl Emitter<'_> {
         if let Some(rest) = self.without_entries(bindings, body, &ty, s) {
             return rest;
         }
+        if let Some(single) = self.single_entry(bindings, body, &ty, s) {
+            return single;
+        }
         let (set, pattern, inner) = self.product(bindings, s);
         match &ty {
             Type::Function(_, v) => {

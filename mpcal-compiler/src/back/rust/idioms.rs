@@ -1,4 +1,5 @@
-//! Idioms of TLA+ whose literal translation would be slow: a maximum by `CHOOSE`, and sets that are constant.
+//! Idioms of TLA+ whose literal translation would be slow: a maximum by `CHOOSE`, a function with one entry, and sets
+//! that are constant.
 
 use std::collections::HashSet;
 
@@ -40,6 +41,22 @@ impl Emitter<'_> {
         let function = ident(if is_left == (op.id == Op::GreaterEqual) { "greatest" } else { "least" });
         let is_same = set.is_name(&other.to_token_stream().to_string());
         is_same.then(|| Code::owned(rust!(rt::#function(#set)).tried(), Type::Int))
+    }
+
+    /// Generates `[x \in {key} |-> value]` like `key :> value` if `value` does not use `x`. Returns `None` for any other
+    /// function.
+    ///
+    /// Operators keep the general form, because it determines that their public methods return `Eval`.
+    pub(super) fn single_entry(&self, bindings: &[Binding], value: &Expr, ty: &Type, s: &Scope) -> Option<Code> {
+        let ([binding], Type::Function(k, v)) = (bindings, ty) else { return None };
+        let ([x], ExprKind::Set(keys)) = (&binding.names[..], &binding.set.kind) else { return None };
+        let [key] = &keys[..] else { return None };
+        let uses_key = value.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == *x));
+        if self.unoptimized || s.members.is_none() || binding.tuple || uses_key {
+            return None;
+        }
+        let (key, value) = (self.by_ref(key, k, s), self.by_ref(value, v, s));
+        Some(Code::owned(rust!(rt::single(#key, #value)), ty.clone()))
     }
 
     /// Returns the bounds of the operator `id` if it is a short range without parameters, like `Servers == 1..N`.
