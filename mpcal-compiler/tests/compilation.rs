@@ -4,6 +4,8 @@
 
 #[path = "compilation/readable_rust.rs"]
 mod readable_rust;
+#[path = "compilation/translations.rs"]
+mod translations;
 
 use expect_test::{expect, Expect};
 use mpcal_compiler::names::Meaning;
@@ -325,125 +327,6 @@ fn an_assigned_formula_keeps_its_parentheses() {
     );
     let model = compilation("variables x = TRUE \\/ FALSE; { l: skip; }");
     assert!(model.tla().is_some_and(|tla| tla.contains("x = (TRUE \\/ FALSE)")), "{:?}", model.tla());
-}
-
-/// Returns the lines of a translation from the one that contains `from` up to the one that contains `to`, without the
-/// indentation of the first.
-fn excerpt(translation: Option<&str>, from: &str, to: &str) -> String {
-    let lines = translation.expect("the model is valid").lines().skip_while(|line| !line.contains(from));
-    let lines: Vec<_> = lines.take_while(|line| !line.contains(to)).collect();
-    let margin = lines[0].len() - lines[0].trim_start().len();
-    lines.iter().map(|line| format!("{}\n", line.get(margin..).unwrap_or_default())).collect()
-}
-
-#[test]
-fn comments_lead_back_to_macros_and_branches() {
-    let model = compilation(
-        "import Crash, ReliableLink;
-        macro Count(by) { n := n + by; }
-        archetype A(ref link[_], ref crash) variables n = 0; {
-          l: either {
-            \\* Receive (* one *) number.
-            with (m = link[self]) { Count(m); };
-          } or {
-            await crash;
-          };
-          last: skip;
-        }
-        variables queue = <<<<>>>>, down = FALSE, budget = 1;
-        process (p = 1) == instance A(ref queue[_], ref down)
-          mapping queue[_] via ReliableLink mapping down via Crash(ref budget);",
-    );
-    expect![[r#"
-              either {
-                \* Receive ( * one * ) number.
-                \* Read link[self] via ReliableLink
-                with (sender \in DOMAIN queue[1]; queue2 = queue[1][sender]) {
-                  queue[1] := [other \in {known \in DOMAIN queue[1] : known # sender \/ Len(queue2) > 1} |->
-                                IF other = sender THEN Tail(queue2) ELSE queue[1][other]];
-                  with (m = Head(queue2)) {
-                    \* Macro Count(m)
-                    n := n + m;
-                  };
-                };
-              } or {
-                \* Read crash via Crash
-                await budget > 0;
-                budget := budget - 1;
-                down := TRUE;
-              };
-    "#]]
-    .assert_eq(&excerpt(model.pluscal(), "either", "last:"));
-}
-
-/// Returns a model whose first branch is too deep for `pcal.trans`.
-fn deep_model() -> Compilation {
-    let padding = "if (y > 9) { y := y - 1; }; ".repeat(30);
-    compilation(&format!(
-        "variables x = 0, y = 0;
-        \\* Adds to both.
-        macro Add(n) {{ x := x + n; y := y + n; }}
-        macro Twice(n) {{ Add(n); await x > 0; Add(n); }}
-        {{ l: either {{ Twice(1); Twice(x); {padding} Add(2); }} or {{ x := 0; }}; goto l; }}"
-    ))
-}
-
-/// `Twice(x)` gets an operator of its own, because its argument changes between the uses.
-#[test]
-fn macros_of_a_deep_section_become_operators() {
-    expect![[r#"
-              with (new \in
-                    LET \* Macro Add: Adds to both.
-                        Add(s, n) == [s EXCEPT !.x = s.x + n, !.y = s.y + n]
-
-                        \* Macro Twice
-                        Twice(s, n) ==
-                          LET afterAdd == {Add(s, n)} IN UNION {IF s2.x > 0 THEN {Add(s2, n)} ELSE {} : s2 \in afterAdd}
-
-                        \* Macro Add: Adds to both.
-                        Add2(s) == LET s2 == [s EXCEPT !.x = s.x + s.x] IN [s2 EXCEPT !.y = s.y + s2.x]
-
-                        \* Macro Twice
-                        Twice2(s) ==
-                          LET afterAdd2 == {Add2(s)} IN UNION {IF s2.x > 0 THEN {Add2(s2)} ELSE {} : s2 \in afterAdd2}
-
-    "#]]
-    .assert_eq(&excerpt(deep_model().pluscal(), "with (new", "IN LET old"));
-}
-
-#[test]
-fn a_folded_section_grows_linearly() {
-    for statements in [
-        "x := x + 1; y := y * x; await x < 9;",
-        "with (z = x) { either { x := z; } or { skip; }; y := z + y; };",
-        "with (z \\in {1, 2}) { x := x + z; await y < 7; y := y + z; };",
-    ] {
-        let size = |count: usize| {
-            let model = compilation(&format!("variables x = 0, y = 1; {{ l: {} }}", statements.repeat(count)));
-            model.pluscal().map(str::len).expect("the model is valid")
-        };
-        assert!(size(80) * 10 <= size(40) * 22, "{statements}");
-    }
-}
-
-#[test]
-fn a_macro_that_ends_a_deep_branch_becomes_an_action() {
-    expect![[r#"
-          LET \* Macro Add: Adds to both.
-              Add(x5, y65) ==
-                /\ x' = x5 + 2
-                /\ y' = y65 + 2
-
-    "#]]
-    .assert_eq(&excerpt(deep_model().tla(), "LET \\*", "  IN "));
-}
-
-#[test]
-fn a_block_without_processes_defines_every_action_of_next() {
-    let endless = compilation("variables x = 0; { l: while (TRUE) { x := 1 - x; } }");
-    assert!(endless.tla().is_some_and(|tla| tla.contains("\nNext == x' = 1 - x\n")), "{:?}", endless.tla());
-    let calling = compilation("procedure P() { p: return; } { l: call P(); }");
-    assert!(calling.tla().is_some_and(|tla| tla.contains("\nP == p\n")), "{:?}", calling.tla());
 }
 
 /// Compiles a module that extends `modules` and holds `block`, and returns its Rust. No back end may report anything.

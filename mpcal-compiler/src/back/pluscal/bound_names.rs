@@ -10,7 +10,7 @@ use std::rc::Rc;
 use super::expr::ExprText;
 use super::lower::LoweredAlgorithm;
 use crate::ir::alpha_rename::free::bound_by;
-use crate::ir::normal::Section;
+use crate::ir::normal::{Block, Section, Step};
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Initial, LetDefinition};
 
 /// Renames every bound name that would shadow another name, and records the new spelling in `lowered.names`.
@@ -33,9 +33,13 @@ pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
         section.block.each_expr(&mut |e| rename_clashes(lowered, e, at));
     }
     lowered.names.bounds.extend(renamed);
-    let mut renamer = ShadowRenamer { lowered, names_in_expr: HashSet::new(), scope: Vec::new(), renamed: Vec::new() };
+    let (inlinable, names_in_expr, scope, renamed) = Default::default();
+    let mut renamer = ShadowRenamer { lowered, inlinable, names_in_expr, scope, renamed };
     initializers(lowered).for_each(|e| renamer.visit_root(e));
-    sections(lowered).for_each(|s| s.block.each_expr(&mut |e| renamer.visit_root(e)));
+    for section in sections(lowered) {
+        renamer.inlinable = inlinable_values(&section.block);
+        section.block.each_expr(&mut |e| renamer.visit_root(e));
+    }
     let found = renamer.renamed;
     lowered.names.bounds.extend(found);
 }
@@ -55,21 +59,44 @@ fn initializers(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Expr> {
     })
 }
 
+/// Returns the values of the compiler's bindings in `block` that are used once, and may thus be printed at that use.
+fn inlinable_values(block: &Block) -> HashMap<BoundId, &Expr> {
+    let mut use_counts: HashMap<BoundId, usize> = HashMap::new();
+    block.each_expr(&mut |e| {
+        e.any(&mut |e| {
+            if let ExprKind::Bound(bound) = e.kind {
+                *use_counts.entry(bound).or_default() += 1;
+            }
+            false
+        });
+    });
+    let mut values = HashMap::new();
+    block.each_step(&mut |step| match step {
+        Step::Let { bound, value, author: false } if use_counts.get(bound) == Some(&1) => {
+            values.insert(*bound, value);
+        }
+        _ => {}
+    });
+    values
+}
+
 /// A visitor that renames each binder that shadows an enclosing binder of the same expression.
 struct ShadowRenamer<'l> {
     lowered: &'l LoweredAlgorithm,
+    /// The values that may be printed in place of their names, and that therefore count as subexpressions.
+    inlinable: HashMap<BoundId, &'l Expr>,
     /// Every name that a quantifier, `LET` or similar construct introduces anywhere in the expression being processed.
     /// When a shadowing name is renamed, its replacement must not be in this set.
     names_in_expr: HashSet<String>,
     /// The names bound by the binders that enclose the current subexpression, outermost first.
     scope: Vec<Rc<str>>,
     /// The binders renamed so far, with their new names.
-    renamed: Vec<(BoundId, ExprText)>,
+    renamed: HashMap<BoundId, ExprText>,
 }
 
-impl ShadowRenamer<'_> {
+impl<'l> ShadowRenamer<'l> {
     fn text(&self, bound: BoundId) -> Rc<str> {
-        let renamed = self.lowered.names.bounds.get(&bound).map(|t| t.text.clone());
+        let renamed = self.renamed.get(&bound).or(self.lowered.names.bounds.get(&bound)).map(|t| t.text.clone());
         renamed.unwrap_or_else(|| self.lowered.model.bound(bound).name.into())
     }
 
@@ -77,14 +104,28 @@ impl ShadowRenamer<'_> {
     /// variable's initializer, and not a subexpression.
     fn visit_root(&mut self, e: &Expr) {
         let mut inside = HashSet::new();
-        e.any(&mut |e| {
-            inside.extend(bound_by(e).into_iter().map(|b| self.text(b).to_string()));
-            false
-        });
+        self.collect_names(e, &mut inside);
         self.names_in_expr = inside;
         if !self.names_in_expr.is_empty() {
             self.expr(e);
         }
+    }
+
+    /// Adds the names that are bound inside `e` to `names`.
+    fn collect_names(&self, e: &Expr, names: &mut HashSet<String>) {
+        e.any(&mut |e| {
+            names.extend(bound_by(e).into_iter().map(|b| self.text(b).to_string()));
+            if let Some(value) = self.inlined(e) {
+                self.collect_names(value, names);
+            }
+            false
+        });
+    }
+
+    /// Returns the value that may be printed in place of `e`.
+    fn inlined(&self, e: &Expr) -> Option<&'l Expr> {
+        let ExprKind::Bound(bound) = e.kind else { return None };
+        self.inlinable.get(&bound).copied()
     }
 
     /// Brings the name `bound` into scope, and renames it if it would shadow an enclosing name. The `@` of `EXCEPT` is
@@ -95,7 +136,7 @@ impl ShadowRenamer<'_> {
             let renamed = self.lowered.bound_name(&text, &self.names_in_expr, usize::MAX);
             text = renamed.text.clone();
             self.names_in_expr.insert(text.to_string());
-            self.renamed.push((bound, renamed));
+            self.renamed.insert(bound, renamed);
         }
         self.scope.push(text);
     }
@@ -131,7 +172,10 @@ impl ShadowRenamer<'_> {
                 }
                 self.expr(body);
             }
-            _ => e.each_child(&mut |child| self.expr(child)),
+            _ => match self.inlined(e) {
+                Some(value) => self.expr(value),
+                None => e.each_child(&mut |child| self.expr(child)),
+            },
         }
         self.scope.truncate(depth);
     }

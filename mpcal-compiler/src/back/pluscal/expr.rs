@@ -15,7 +15,7 @@ use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model
 use crate::syntax::ast::Quantifier;
 
 /// A table that tells the expression printer what text to print for each variable and bound name. The table changes
-/// within a critical section: after an assignment, `x` may be printed as the temporary `x1`.
+/// within a critical section: after an assignment, `x` may be printed as the temporary `x2`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Spellings {
     /// A map from each variable to the text to print for it. A variable without an entry is printed under its declared
@@ -206,7 +206,8 @@ impl ExprPrinter<'_> {
                 ExprText::atom(hang(&format!("{{{} :", self.bindings(std::slice::from_ref(b))), &(self.print(p) + "}")))
             }
             ExprKind::Map(e, bindings) => {
-                ExprText::atom(group(format!("{{{}{FILL}: {}}}", self.print(e), self.bindings(bindings))))
+                let element = if starts_with_membership(e) { format!("({})", self.print(e)) } else { self.print(e) };
+                ExprText::atom(group(format!("{{{element}{FILL}: {}}}", self.bindings(bindings))))
             }
             ExprKind::Record(fields) => ExprText::atom(format!("[{}]", self.fields(fields, "|->"))),
             ExprKind::RecordSet(fields) => ExprText::atom(format!("[{}]", self.fields(fields, ":"))),
@@ -364,4 +365,10 @@ fn quote(text: &str) -> String {
     }
     quoted.push('"');
     quoted
+}
+
+/// Returns `true` if the text of `e` may start with `x \in`, which SANY reads as the start of a filter after a `{`.
+fn starts_with_membership(e: &Expr) -> bool {
+    let ExprKind::Builtin(op, operands) = &e.kind else { return false };
+    op.id == Op::In || matches!(op.fixity, Fixity::Infix(..)) && operands.first().is_some_and(starts_with_membership)
 }

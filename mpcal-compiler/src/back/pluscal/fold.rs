@@ -185,7 +185,8 @@ impl Stager<'_> {
                 line.push(FlatItem::Bind(PrintedBinding { name, kind: BindingKind::Choice, value, origin: None }));
                 break;
             }
-            let name = folder.stager.fresh("outcomes");
+            // The next chunk repeats the operators, so the name must differ from those that they bind.
+            let name = ExprText::atom(folder.stager.fresh_in_section("outcomes"));
             line.push(FlatItem::strict(&name, format!("{{{value}}}")));
             set = Term::text(name.text.to_string(), true);
         }

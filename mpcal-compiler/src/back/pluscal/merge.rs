@@ -8,6 +8,7 @@ use super::expr::{ExprText, ATOM};
 use super::layout::{has_word, with, BindingKind, PlusCalStatement, PrintedBinding};
 use super::lookahead::{assigned_variables, mentions, SectionRemainder};
 use super::lower::TargetLanguage;
+use super::marks::Mark;
 use super::pretty::{conditional, flat};
 use super::stage::{Continuation, Stager, StagingEnv};
 use crate::base::source::Span;
@@ -33,8 +34,10 @@ impl Stager<'_> {
         let split = split_assignments(step, &|v| self.is_needed(v, &later));
         let (step, residual) = split.as_ref().map_or((step, None), |(merged, residual)| (merged, Some(residual)));
         // Flattening interleaves the statements of the branches, so their comments all come first.
-        for inner in step.inner().into_iter().flatten() {
-            inner.each(&mut |s| line.extend(Self::comments(self.lowered.marks.of_step(s)).map(FlatItem::Statement)));
+        let comments = self.branch_comments(step).concat();
+        if !comments.is_empty() {
+            let heading = "The statements below merge these branches:".to_owned();
+            line.push(FlatItem::Statement(PlusCalStatement::Comment([heading].into_iter().chain(comments).collect())));
         }
         self.flatten(step, None, env, &mut line);
         let changed: Vec<_> =
@@ -59,6 +62,24 @@ impl Stager<'_> {
         }
         inside.extend(self.continue_with(continuation));
         nest(line, inside)
+    }
+
+    /// Returns the lines of the comments inside the branches of `step`. Each comment starts with the keywords of the
+    /// branches that contain it.
+    fn branch_comments(&self, step: &Step) -> Vec<Vec<String>> {
+        let keywords = if matches!(step, Step::If(..)) { ["if", "else"] } else { ["either", "or"] };
+        let mut comments = Vec::new();
+        for (n, branch) in step.inner().into_iter().enumerate() {
+            for inner in branch {
+                let own = self.lowered.marks.of_step(inner).iter().map(Mark::lines);
+                for mut lines in own.chain(self.branch_comments(inner)) {
+                    let Some(first) = lines.first_mut() else { continue };
+                    first.insert_str(0, &format!("{}: ", keywords[n.min(1)]));
+                    comments.push(lines);
+                }
+            }
+        }
+        comments
     }
 
     /// Converts `step` to branch-free bindings and statements, and appends them to `line`. If the step is inside a

@@ -1,7 +1,7 @@
 //! Staging: rewrites a critical section so that each path assigns a variable at most once, as plain PlusCal requires.
 //!
 //! The technique resembles SSA form. If the rest of the section assigns a variable again, its intermediate value is
-//! bound to a fresh name, as in `with (x1 = …)`, and later reads use `x1`. Such a value is called *pending*. Only the
+//! bound to a fresh name, as in `with (x2 = …)`, and later reads use `x2`. Such a value is called *pending*. Only the
 //! last assignment on each path is emitted as an assignment.
 //!
 //! If branches rejoin and a variable that they assigned is assigned again later, the rest of the section is *not*
@@ -9,7 +9,7 @@
 //!
 //! ```text
 //! if (c) { x := a } else { await b };  x := f(x)
-//! ⇒ await ~c => b;  with (x1 \in {IF c THEN a ELSE x}) { x := f(x1) }
+//! ⇒ await ~c => b;  with (x2 \in {IF c THEN a ELSE x}) { x := f(x2) }
 //! ```
 //!
 //! A flattened `either` becomes `with (branch \in 1..2)`. Merged values are bound by `\in {…}`, which TLC evaluates
@@ -152,7 +152,7 @@ impl Stager<'_> {
         text
     }
 
-    /// Postpones an assignment to `variable`. Returns a fresh name, such as `x1` for `x`, which the caller must bind to
+    /// Postpones an assignment to `variable`. Returns a fresh name, such as `x2` for `x`, which the caller must bind to
     /// the new value. Later reads of the variable in `env` print that name.
     pub(super) fn stage(&mut self, env: &mut StagingEnv, variable: VariableId) -> ExprText {
         let name = self.stem(variable);
@@ -185,7 +185,7 @@ impl Stager<'_> {
     }
 
     /// Returns the prefix for the temporary names that hold intermediate values of `variable`, such as the `x` in
-    /// `with (x1 = …)`. The prefix is the variable's name in the output.
+    /// `with (x2 = …)`. The prefix is the variable's name in the output.
     pub(super) fn stem(&self, variable: VariableId) -> Symbol {
         let named = self.lowered.names.variables.get(&variable).copied();
         named.unwrap_or_else(|| self.lowered.model.variable(variable).name)
@@ -205,7 +205,7 @@ impl Stager<'_> {
         )
     }
 
-    /// Emits the postponed assignments in `env` as one statement, such as `x := x1 || y := y1`. If `only` is given,
+    /// Emits the postponed assignments in `env` as one statement, such as `x := x2 || y := y2`. If `only` is given,
     /// assignments to other variables stay postponed.
     ///
     /// Returns `None` if there is nothing to assign.

@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use super::super::expr::ExprText;
 use super::super::lookahead::assigned_variables;
-use super::super::marks::Expansion;
+use super::super::marks::{harmless, Expansion};
 use super::super::pretty::{self, group, INDENT};
 use super::super::stage::StagingEnv;
 use super::term::{names_in, Name, Term};
@@ -88,7 +88,11 @@ impl Folder<'_, '_> {
         let known = self.operators.iter().find(|operator| operator.key == key).map(|operator| operator.name.clone());
         let name = known.unwrap_or_else(|| {
             let name = self.stager.fresh(&expansion.name).text;
-            let comment = Some(&expansion.description[..]).filter(|lines| !lines.is_empty()).map(pretty::comment);
+            // A further operator for the same macro is described by the use that makes it differ.
+            let is_variant = expansion.is_call && self.operators.iter().any(|operator| operator.key.0 == key.0);
+            let lines =
+                if is_variant { harmless(vec![expansion.usage.clone()]) } else { expansion.description.clone() };
+            let comment = (!lines.is_empty()).then(|| pretty::comment(&lines));
             let definition = comment.unwrap_or_default() + &group(format!("{name}{}", key.1));
             self.operators.push(Operator { name: name.clone(), definition, key });
             name

@@ -27,7 +27,7 @@ pub(super) enum Item {
     /// A name for a value.
     Let(Name, String),
     /// A name for any element of a set.
-    Pick(Name, String),
+    Pick(Name, Term),
     /// A condition without which there is no outcome.
     Guard(String),
     /// A name for the next state, or for any element of a set of next states.
@@ -61,7 +61,7 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
             Item::Comment(_) if term.is(last) => term,
             Item::Comment(lines) => term.commented(lines),
             Item::Let(name, value) => term.define(name, Term::text(value, false)),
-            Item::Pick(name, set) => term.for_each(name, Term::text(set, true)),
+            Item::Pick(name, set) => term.for_each(name, set),
             Item::Guard(condition) => term.guarded(condition),
             Item::State(name, state) if term.is(name) => state,
             Item::State(name, state) if length <= MAX_STAGE_LENGTH && may_be_lazy(name, &state, &term) => {

@@ -146,7 +146,9 @@ impl Folder<'_, '_> {
                 list.push(Item::Let(name, value));
             }
             Step::Pick { bound, set } => {
-                let set = self.stager.text(&list.env, set).as_operand(6);
+                let may_be_empty = !matches!(&set.kind, ExprKind::Set(elements) if !elements.is_empty());
+                let mut set = Term::text(self.stager.text(&list.env, set).as_operand(6), true);
+                set.has_guard = may_be_empty;
                 let name = self.bind(*bound, list);
                 list.push(Item::Pick(name, set));
                 if let Some(field) = self.fields.iter().find(|field| field.of == FreeName::Bound(*bound)) {

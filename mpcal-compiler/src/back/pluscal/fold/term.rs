@@ -39,7 +39,7 @@ pub(super) fn names_in(text: &str) -> impl Iterator<Item = Name> + '_ {
 pub(super) struct Term {
     shape: Shape,
     pub(super) is_set: bool,
-    /// `true` if a guard may give the term no state before the term evaluates the state that it starts in.
+    /// `true` if a guard or an empty choice may give the term no state before the term evaluates the state that it starts in.
     pub(super) has_guard: bool,
     /// The estimated number of evaluations of each free name in one evaluation of the term.
     pub(super) uses: HashMap<Name, usize>,
@@ -73,6 +73,12 @@ impl Shape {
             Shape::Singleton(inner) => inner.text(),
             Shape::Let(..) | Shape::If(..) | Shape::Each { .. } | Shape::Union(_) | Shape::Commented(..) => None,
         }
+    }
+
+    /// Returns the text of the only element of this set, if it is a singleton whose element has no structure.
+    fn only_state(&self) -> Option<&str> {
+        let Shape::Singleton(state) = self else { return None };
+        state.text()
     }
 
     /// Returns the set of this state alone.
@@ -314,6 +320,10 @@ impl Names {
                 format!("{union}{{{}}}", group(format!("{body}{LINE}: {name} \\in {set}")))
             }
             Shape::Singleton(state) => format!("{{{}}}", self.shape(stager, state)),
+            Shape::Union(arms) if arms.iter().all(|arm| arm.only_state().is_some()) => {
+                let states: Vec<_> = arms.iter().filter_map(Shape::only_state).map(|text| self.spell(text)).collect();
+                format!("{{{}}}", pretty::list(states))
+            }
             Shape::Union(arms) => {
                 let arms: Vec<_> = arms.iter().map(|arm| self.operand(stager, arm)).collect();
                 group(arms.join(&format!("{LINE}\\cup ")))
