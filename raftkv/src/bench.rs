@@ -42,7 +42,22 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<()> {
         write_keys(&servers[0], arguments.keys, &value).await?;
     }
 
+    let mut watches = Vec::new();
+    for number in 0..arguments.watchers {
+        let servers = servers[number as usize % servers.len()].for_client(number as usize / servers.len());
+        watches.push(servers.watch(key(number % arguments.keys)).await?);
+    }
+
     let counters = Arc::new(BenchCounters::new(arguments.commands));
+    let mut watchers = JoinSet::new();
+    for mut watch in watches {
+        let counters = counters.clone();
+        watchers.spawn(async move {
+            while let Ok(Some(response)) = watch.message().await {
+                counters.events.fetch_add(response.events.len() as u64, Ordering::Relaxed);
+            }
+        });
+    }
     let deadline = counters.started + arguments.duration;
     let workload = Workload::new(arguments.mix, arguments.keys);
     let mut clients = JoinSet::new();
@@ -76,6 +91,9 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<()> {
     ensure!(report.commands > 0, "the benchmark completed no command; check the cluster with `raftkv status`");
     Ok(())
 }
+
+/// The half-open range that contains every [`key`].
+const ALL_KEYS: (&str, &str) = ("key ", "key!");
 
 fn key(number: u32) -> String {
     format!("key {number}")
@@ -126,6 +144,8 @@ struct BenchCounters {
     command_limit: u64,
     commands: AtomicU64,
     failures: AtomicU64,
+    /// The number of events that the watchers have received.
+    events: AtomicU64,
     /// The time at which the latest command completed, in nanoseconds since the start of the measurement.
     last_completion: AtomicU64,
     /// The longest gap between two completed commands, in nanoseconds.
@@ -140,6 +160,7 @@ impl BenchCounters {
             command_limit,
             commands: AtomicU64::default(),
             failures: AtomicU64::default(),
+            events: AtomicU64::default(),
             last_completion: AtomicU64::default(),
             longest_pause: AtomicU64::default(),
             latencies: Mutex::new(Histogram::new_with_max(MAX_LATENCY_NANOS, 3).expect("the bounds are valid")),
@@ -190,6 +211,7 @@ impl BenchClient {
         match self.workload.next(&mut self.random) {
             BenchOperation::Read(number) => self.servers.get(&key(number)).await,
             BenchOperation::Write(number) => self.servers.put(&key(number), &self.value).await,
+            BenchOperation::ReadAll => self.servers.range(ALL_KEYS.0, ALL_KEYS.1).await,
             BenchOperation::ReadAndWrite(number) => {
                 self.servers.get(&key(number)).await?;
                 self.servers.put(&key(number), &self.value).await

@@ -21,10 +21,8 @@ const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 const KILL_DELAY: Duration = Duration::from_secs(2);
 /// The duration of the failover benchmark, in seconds.
 const FAILOVER_SECONDS: u32 = 8;
-/// The index of `utime`, the process's own CPU time, among the fields of `/proc/PID/stat`.
+/// The index of `utime`, the user time, among the fields of `/proc/PID/stat`. The kernel time follows it.
 const UTIME_FIELD: usize = 13;
-/// The index of `cutime`, the CPU time of the process's terminated children, among the fields of `/proc/PID/stat`.
-const CUTIME_FIELD: usize = 15;
 /// The length of a clock tick, the unit of CPU times in `/proc/PID/stat`, in microseconds.
 const TICK_MICROS: f64 = 10_000.0;
 
@@ -35,6 +33,14 @@ pub(crate) enum System {
     /// raftkv, accessed through the etcd API.
     RaftkvAsEtcd,
     Raftkv,
+}
+
+/// The servers to which the clients connect.
+#[derive(Clone, Copy)]
+pub(crate) enum Placement {
+    Leader,
+    /// All servers, with equally many clients each.
+    Spread,
 }
 
 /// A running cluster of server processes.
@@ -90,7 +96,7 @@ impl Cluster {
     /// Starts the servers with empty data directories, and waits until the cluster answers a request.
     pub(crate) fn start(system: System) -> Result<Self> {
         // Use `target`, so that both systems write to the same disk. The temporary directory may be on another device.
-        let directory = root().join("target/compare-etcd");
+        let directory = root().join("target/compare-etcd").join(system.name());
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory)?;
         let addresses = free_addresses(3 * SERVERS)?;
@@ -110,7 +116,7 @@ impl Cluster {
             cluster.servers.push(server);
         }
         let started = Instant::now();
-        while let Err(error) = cluster.bench("put", 1, "--commands 1 --keys 1") {
+        while let Err(error) = cluster.bench(Placement::Spread, "--clients 1 --commands 1 --keys 1") {
             ensure!(
                 started.elapsed() < STARTUP_TIMEOUT,
                 "{} did not answer within {STARTUP_TIMEOUT:?}: {error:#}",
@@ -121,23 +127,23 @@ impl Cluster {
         Ok(cluster)
     }
 
-    fn client(&self, mix: &str, clients: u32, options: &str) -> Command {
-        let (protocol, endpoints) = (self.system.protocol(), self.endpoints.join(","));
-        let arguments = format!(
-            "bench --json --protocol {protocol} --endpoints {endpoints} --mix {mix} --clients {clients} {options}"
-        );
-        command(program(), &arguments)
+    fn client(&self, placement: Placement, options: &str) -> Result<Command> {
+        let endpoints = match placement {
+            Placement::Leader => self.endpoints[self.leader()?].clone(),
+            Placement::Spread => self.endpoints.join(","),
+        };
+        let protocol = self.system.protocol();
+        Ok(command(program(), &format!("bench --json --protocol {protocol} --endpoints {endpoints} {options}")))
     }
 
     /// Runs `raftkv bench` against the cluster and returns its report.
-    pub(crate) fn bench(&self, mix: &str, clients: u32, options: &str) -> Result<Report> {
-        report(&self.client(mix, clients, options).output()?)
+    pub(crate) fn bench(&self, placement: Placement, options: &str) -> Result<Report> {
+        report(&self.client(placement, options)?.output()?)
     }
 
-    /// Returns the CPU time used so far by the servers and by the terminated clients, in microseconds.
-    pub(crate) fn cpu_time(&self) -> Result<(f64, f64)> {
-        let servers = self.servers.iter().map(|server| cpu_time(&server.id().to_string(), UTIME_FIELD));
-        Ok((servers.sum::<Result<f64>>()?, cpu_time("self", CUTIME_FIELD)?))
+    /// Returns the CPU time that the servers have used so far, in microseconds.
+    pub(crate) fn cpu_time(&self) -> Result<f64> {
+        self.servers.iter().map(|server| cpu_time(server.id())).sum()
     }
 
     /// Returns the mean resident memory of the servers, in MiB.
@@ -155,7 +161,8 @@ impl Cluster {
     /// Kills the leader during a load of puts. Returns the longest interval without a response, in milliseconds.
     pub(crate) fn kill_leader(&mut self, clients: u32) -> Result<f64> {
         let leader = self.leader()?;
-        let mut client = self.client("put", clients, &format!("--timeout 1 --duration {FAILOVER_SECONDS}"));
+        let options = format!("--clients {clients} --timeout 1 --duration {FAILOVER_SECONDS}");
+        let mut client = self.client(Placement::Spread, &options)?;
         let client = client.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         sleep(KILL_DELAY);
         self.servers[leader].kill()?;
@@ -182,16 +189,15 @@ impl Cluster {
     }
 }
 
-/// Returns the sum of a process's user and kernel CPU time, in microseconds. `field` is the index of the user time in
-/// `/proc/PID/stat`; the kernel time follows it.
-fn cpu_time(process: &str, field: usize) -> Result<f64> {
+/// Returns the sum of a process's user and kernel CPU time, in microseconds.
+fn cpu_time(process: u32) -> Result<f64> {
     let stat =
         fs::read_to_string(format!("/proc/{process}/stat")).context("measuring CPU time requires Linux's /proc")?;
-    stat.split(' ').skip(field).take(2).map(|ticks| Ok(ticks.parse::<f64>()? * TICK_MICROS)).sum()
+    stat.split(' ').skip(UTIME_FIELD).take(2).map(|ticks| Ok(ticks.parse::<f64>()? * TICK_MICROS)).sum()
 }
 
 fn program() -> PathBuf {
-    root().join("target/dist/raftkv")
+    root().join("target/release/raftkv")
 }
 
 fn report(output: &std::process::Output) -> Result<Report> {

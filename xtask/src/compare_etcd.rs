@@ -1,9 +1,7 @@
-//! `cargo xtask compare-etcd`: benchmarks raftkv against etcd, with the same load on three servers of each, one system
-//! at a time and on the same disk.
+//! `cargo xtask compare-etcd`: benchmarks raftkv against etcd, with three servers of each on the same disk.
 //!
-//! Both systems fsync before they respond, which is their default. `raftkv bench` measures both through the etcd API,
-//! and raftkv also through its own protocol. The output is one table, plus the figures that limit throughput: the CPU
-//! time per request and, for a single client, the cost of only the messages and fsyncs.
+//! Both systems fsync before they respond, which is their default. `raftkv bench` measures both through etcd's API.
+//! Each workload runs on one system directly after the other, so that a change in the machine's speed affects both.
 
 use std::time::Duration;
 
@@ -11,17 +9,23 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use crate::baseline;
-use crate::cluster::{Cluster, System};
+use crate::cluster::{Cluster, Placement, System};
 use crate::repository::{cargo, run};
 
-/// The systems under test, in the order of the table's columns.
-const SYSTEMS: [System; 3] = [System::Etcd, System::RaftkvAsEtcd, System::Raftkv];
-/// The numbers of concurrent clients to measure.
-const CLIENTS: [u32; 4] = [1, 10, 50, 100];
+/// The workloads, each with its options for `raftkv bench`.
+const WORKLOADS: [(&str, &str); 9] = [
+    ("put, 1 client", "--clients 1"),
+    ("put, 10 clients", "--clients 10"),
+    ("put, 100 clients", "--clients 100"),
+    ("get, 1 client", "--mix get --keys 1000 --clients 1"),
+    ("get, 10 clients", "--mix get --keys 1000 --clients 10"),
+    ("get, 100 clients", "--mix get --keys 1000 --clients 100"),
+    ("4 KiB put, 100 clients", "--keys 1000 --value-size 4096 --clients 100"),
+    ("watched put, 100 clients", "--keys 1000 --watchers 1000 --clients 100"),
+    ("10,000-key range, 10 clients", "--mix range --clients 10"),
+];
 /// The number of clients in the failover benchmark.
 const FAILOVER_CLIENTS: u32 = 10;
-/// The number of clients that send puts before memory use is measured.
-const MEMORY_CLIENTS: u32 = 100;
 
 /// The arguments of `cargo xtask compare-etcd`.
 #[derive(Args)]
@@ -37,28 +41,29 @@ pub(crate) struct Arguments {
     puts: u64,
 }
 
-/// One measured value, and the row of the table it belongs to.
-struct Figure {
-    row: String,
-    value: f64,
+/// A row of the table. It has etcd's value and raftkv's, for each placement of the clients.
+struct Row {
+    name: String,
+    values: [Option<[f64; 2]>; 2],
 }
 
 /// Runs the benchmarks and prints the results as a Markdown table.
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
-    run(&mut cargo("build --profile dist --package raftkv"))?;
-    let mut rounds = [Vec::new(), Vec::new(), Vec::new()];
+    run(&mut cargo("build --release --package raftkv"))?;
+    let mut rounds = Vec::new();
     for round in 1..=arguments.rounds {
-        for (system, rounds) in SYSTEMS.into_iter().zip(&mut rounds) {
-            eprintln!("round {round} of {}: {}", arguments.rounds, system.name());
-            rounds.push(measure(system, arguments).with_context(|| system.name())?);
-        }
+        eprintln!("round {round} of {}", arguments.rounds);
+        rounds.push(measure(arguments)?);
     }
-    let [etcd, as_etcd, own] = rounds.map(|rounds| medians(&rounds));
-    println!("| | {} | {} | ratio | {} | ratio |", SYSTEMS[0].name(), SYSTEMS[1].name(), SYSTEMS[2].name());
-    println!("| --- | --- | --- | --- | --- | --- |");
-    for ((etcd, as_etcd), own) in etcd.iter().zip(&as_etcd).zip(&own) {
-        let with_ratio = |figure: &Figure| format!("{:.1} | {:.2}", figure.value, figure.value / etcd.value);
-        println!("| {} | {:.1} | {} | {} |", etcd.row, etcd.value, with_ratio(as_etcd), with_ratio(own));
+    println!("| | etcd, leader | raftkv, leader | ratio | etcd, spread | raftkv, spread | ratio |");
+    println!("| --- | --- | --- | --- | --- | --- | --- |");
+    for (at, row) in rounds[0].iter().enumerate() {
+        let cells = |placement: usize| {
+            let of = |system: usize| median(rounds.iter().filter_map(|rows| Some(rows[at].values[placement]?[system])));
+            let both = of(0).zip(of(1));
+            both.map_or("| |".to_owned(), |(etcd, own)| format!("{etcd:.1} | {own:.1} | {:.2}", own / etcd))
+        };
+        println!("| {} | {} | {} |", row.name, cells(0), cells(1));
     }
     let time = Duration::from_secs(arguments.seconds.into());
     let (puts, gets) = (baseline::measure(true, time)?, baseline::measure(false, time)?);
@@ -68,39 +73,49 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
-/// Runs one round of all measurements on a new cluster of `system`.
-fn measure(system: System, arguments: &Arguments) -> Result<Vec<Figure>> {
-    let (mut cluster, mut figures) = (Cluster::start(system)?, Vec::new());
-    let mut record = |row: String, value: f64| figures.push(Figure { row, value });
-    for mix in ["put", "get"] {
-        for clients in CLIENTS {
-            let before = cluster.cpu_time()?;
-            let report = cluster.bench(mix, clients, &format!("--duration {}", arguments.seconds))?;
-            let clients = if clients == 1 { "1 client".to_owned() } else { format!("{clients} clients") };
-            record(format!("{mix}, {clients}: a second"), report.commands_per_second);
-            record(format!("{mix}, {clients}: p99 in ms"), report.p99 / 1e3);
-            // CPU time is reported only for puts: the time for gets would include the puts that create their keys.
-            if mix == "put" {
-                let (servers, load) = cluster.cpu_time()?;
-                record(format!("{mix}, {clients}: CPU of all servers in µs"), (servers - before.0) / report.commands);
-                record(format!("{mix}, {clients}: CPU of the client in µs"), (load - before.1) / report.commands);
-            }
+/// Runs one round of all measurements on new clusters.
+fn measure(arguments: &Arguments) -> Result<Vec<Row>> {
+    let start = || anyhow::Ok([Cluster::start(System::Etcd)?, Cluster::start(System::RaftkvAsEtcd)?]);
+    let (mut clusters, mut rows) = (start()?, Vec::new());
+    for (name, options) in WORKLOADS {
+        let options = format!("{options} --duration {}", arguments.seconds);
+        let mut figures = Vec::new();
+        for placement in [Placement::Leader, Placement::Spread] {
+            figures.push(on_both(&mut clusters, |cluster| {
+                let before = cluster.cpu_time()?;
+                let report = cluster.bench(placement, &options).context(name)?;
+                Ok([report.commands_per_second, report.p99 / 1e3, (cluster.cpu_time()? - before) / report.commands])
+            })?);
+        }
+        // The CPU time of reads would include the puts that create their keys.
+        let count = if name.starts_with("put") { 3 } else { 2 };
+        for (at, unit) in ["per second", "p99 in ms", "servers' CPU in µs"].into_iter().enumerate().take(count) {
+            let values = [0, 1].map(|placement| Some(figures[placement].map(|of_system| of_system[at])));
+            rows.push(Row { name: format!("{name}: {unit}"), values });
         }
     }
+    let pauses = on_both(&mut clusters, |cluster| cluster.kill_leader(FAILOVER_CLIENTS))?;
+    rows.push(Row { name: "pause after `kill -9` of the leader, in ms".to_owned(), values: [None, Some(pauses)] });
+    drop(clusters);
     if arguments.puts > 0 {
-        cluster.bench("put", MEMORY_CLIENTS, &format!("--duration 3600 --commands {}", arguments.puts))?;
-        record(format!("memory of a server after {} puts, in MiB", arguments.puts), cluster.memory()?);
+        let memory = on_both(&mut start()?, |cluster| {
+            cluster
+                .bench(Placement::Spread, &format!("--clients 100 --duration 3600 --commands {}", arguments.puts))?;
+            cluster.memory()
+        })?;
+        let name = format!("a server's memory after {} puts, in MiB", arguments.puts);
+        rows.push(Row { name, values: [None, Some(memory)] });
     }
-    record("time without a leader after kill -9, in ms".to_owned(), cluster.kill_leader(FAILOVER_CLIENTS)?);
-    Ok(figures)
+    Ok(rows)
 }
 
-/// Returns the median of each row over all rounds.
-fn medians(rounds: &[Vec<Figure>]) -> Vec<Figure> {
-    let row = |(at, figure): (usize, &Figure)| {
-        let mut values: Vec<f64> = rounds.iter().map(|round| round[at].value).collect();
-        values.sort_by(f64::total_cmp);
-        Figure { row: figure.row.clone(), value: values[values.len() / 2] }
-    };
-    rounds[0].iter().enumerate().map(row).collect()
+/// Measures etcd's cluster and then raftkv's.
+fn on_both<T>([etcd, raftkv]: &mut [Cluster; 2], measure: impl Fn(&mut Cluster) -> Result<T>) -> Result<[T; 2]> {
+    Ok([measure(etcd).context("etcd")?, measure(raftkv).context("raftkv")?])
+}
+
+fn median(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values.get(values.len() / 2).copied()
 }

@@ -9,7 +9,7 @@ use std::fs;
 use anyhow::{ensure, Context, Result};
 use clap::ValueEnum;
 
-use crate::cluster::{Cluster, System};
+use crate::cluster::{Cluster, Placement, System};
 use crate::repository::{built, cargo, command, root, run};
 
 /// The directory of the pictures, relative to the repository root.
@@ -26,7 +26,7 @@ const SECONDS: u32 = 10;
 pub(crate) enum Picture {
     /// The output of `mpcal-build verify` for a lost update
     Counterexample,
-    /// The throughput of raftkv and etcd, from the `compare-etcd` table in raftkv's README
+    /// The throughput of raftkv and etcd, from the `compare-etcd` table in raftkv's manual
     Throughput,
     /// The latency of puts to raftkv, measured on this machine
     Latencies,
@@ -44,7 +44,7 @@ pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
 }
 
 fn throughput() -> Result<()> {
-    let chart = throughput::chart(&fs::read_to_string(root().join("raftkv/README.md"))?)?;
+    let chart = throughput::chart(&fs::read_to_string(root().join("raftkv/docs/performance.md"))?)?;
     Ok(fs::write(root().join(DIRECTORY).join("throughput.svg"), chart)?)
 }
 
@@ -65,9 +65,10 @@ fn counterexample() -> Result<()> {
 }
 
 fn latencies() -> Result<()> {
-    run(&mut cargo("build --profile dist --package raftkv"))?;
+    run(&mut cargo("build --release --package raftkv"))?;
     let plot = format!("{DIRECTORY}/latencies.svg");
-    Cluster::start(System::Raftkv)?.bench("put", CLIENTS, &format!("--duration {SECONDS} --plot {plot}"))?;
+    Cluster::start(System::Raftkv)?
+        .bench(Placement::Spread, &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"))?;
     run(command("git", "status --short").arg(DIRECTORY))
 }
 

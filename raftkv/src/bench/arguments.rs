@@ -39,6 +39,10 @@ pub(crate) struct Arguments {
     /// The workload to run
     #[arg(long, default_value = "put")]
     pub mix: Mix,
+    /// Number of watches to keep open, each on one key; needs `--protocol etcd`
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u32).range(0..=100_000))]
+    pub watchers: u32,
     /// The duration of the measurement, in seconds
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     pub duration: Duration,

@@ -1,5 +1,6 @@
 //! The report of a benchmark run, as text or JSON.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -13,6 +14,8 @@ pub(super) struct Report {
     clients: u32,
     pub commands: u64,
     pub failures: u64,
+    /// The number of events that the watchers received.
+    events: u64,
     seconds: f64,
     pub commands_per_second: f64,
     mean: f64,
@@ -32,6 +35,7 @@ impl Report {
             clients,
             commands,
             failures,
+            events: counters.events.load(Ordering::Relaxed),
             seconds,
             commands_per_second: commands as f64 / seconds,
             mean: latencies.mean() / 1e3,
@@ -48,6 +52,9 @@ impl Report {
         let Self { mean, p50, p99, p99_9, max, .. } = self;
         println!("{clients} clients, {commands} commands in {seconds:.2} s, {failures} without an answer");
         println!("{commands_per_second:.0} commands a second, longest pause {longest_pause:.1} ms");
+        if self.events > 0 {
+            println!("the watchers received {} events", self.events);
+        }
         println!("latency in ms: mean {:.2}, p50 {:.2}", mean / 1e3, p50 / 1e3);
         println!("               p99 {:.2}, p99.9 {:.2}, max {:.2}", p99 / 1e3, p99_9 / 1e3, max / 1e3);
     }

@@ -2,12 +2,19 @@
 
 use std::sync::Arc;
 
-use anyhow::{anyhow, Context, Result};
+use anyhow::{anyhow, bail, Context, Result};
+use futures_util::{stream, StreamExt};
+use mpcal_runtime::value::Seq;
 use raftkv::client::Client;
 use raftkv::etcd::api::kv_client::KvClient;
-use raftkv::etcd::api::{PutRequest, RangeRequest};
+use raftkv::etcd::api::watch_client::WatchClient;
+use raftkv::etcd::api::watch_request::RequestUnion;
+use raftkv::etcd::api::{PutRequest, RangeRequest, WatchCreateRequest, WatchRequest, WatchResponse};
+use raftkv::model::{Action, Command};
+use raftkv::text;
 use tokio::time::timeout;
 use tonic::transport::{Channel, Endpoint};
+use tonic::Streaming;
 
 use super::arguments::{Arguments, Protocol};
 use crate::command::client;
@@ -23,6 +30,7 @@ pub(super) enum Servers {
 /// same server, and switches to the next server when a request fails.
 #[derive(Clone)]
 pub(super) struct Etcd {
+    channels: Vec<Channel>,
     members: Vec<KvClient<Channel>>,
     current: usize,
     timeout: std::time::Duration,
@@ -39,10 +47,12 @@ impl Servers {
                 let connect = |endpoint: &String| {
                     let endpoint = Endpoint::from_shared(format!("http://{endpoint}"))
                         .with_context(|| format!("invalid endpoint `{endpoint}`: expected HOST:PORT"))?;
-                    Ok(KvClient::new(endpoint.tcp_nodelay(true).connect_timeout(connection.timeout).connect_lazy()))
+                    Ok(endpoint.tcp_nodelay(true).connect_timeout(connection.timeout).connect_lazy())
                 };
-                let members = connection.endpoints.iter().map(connect).collect::<Result<_>>()?;
-                Ok(Self::Etcd(Etcd { members, current: 0, timeout: connection.timeout }))
+                let channels: Vec<_> = connection.endpoints.iter().map(connect).collect::<Result<_>>()?;
+                let member = |channel: &Channel| KvClient::new(channel.clone()).max_decoding_message_size(usize::MAX);
+                let members = channels.iter().map(member).collect();
+                Ok(Self::Etcd(Etcd { channels, members, current: 0, timeout: connection.timeout }))
             }
         }
     }
@@ -67,6 +77,37 @@ impl Servers {
                 etcd.check_response(answer)
             }
         }
+    }
+
+    /// Performs a linearizable read of the keys in `from..to` and discards the values.
+    pub(super) async fn range(&mut self, from: &str, to: &str) -> Result<()> {
+        match self {
+            Self::Raftkv(client) => {
+                let then = Seq::from([Action::Get { from: text::encode(from), to: text::encode(to) }]);
+                let command = Command { reads: true, conditions: Seq::new(), then, otherwise: Seq::new() };
+                client.run(command).await.map(drop).map_err(Into::into)
+            }
+            Self::Etcd(etcd) => {
+                let (key, range_end) = (from.to_owned().into(), to.to_owned().into());
+                let request = RangeRequest { key, range_end, ..RangeRequest::default() };
+                let answer = timeout(etcd.timeout, etcd.members[etcd.current].range(request)).await;
+                etcd.check_response(answer)
+            }
+        }
+    }
+
+    /// Opens a stream with a watch on `key`, and waits until the server has created the watch.
+    pub(super) async fn watch(&self, key: String) -> Result<Streaming<WatchResponse>> {
+        let Self::Etcd(etcd) = self else { bail!("`--watchers` needs `--protocol etcd`") };
+        let create = RequestUnion::CreateRequest(WatchCreateRequest { key: key.into(), ..Default::default() });
+        let requests = stream::iter([WatchRequest { request_union: Some(create) }]).chain(stream::pending());
+        let open = async {
+            let mut client = WatchClient::new(etcd.channels[etcd.current].clone());
+            let mut responses = client.watch(requests).await?.into_inner();
+            responses.message().await?.filter(|first| !first.canceled).context("the server refused the watch")?;
+            Ok(responses)
+        };
+        timeout(etcd.timeout, open).await.context("cannot create a watch")?
     }
 
     pub(super) async fn put(&mut self, key: &str, value: &str) -> Result<()> {

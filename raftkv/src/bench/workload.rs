@@ -1,4 +1,4 @@
-//! Benchmark workloads: YCSB's A, B, C, D and F, and uniformly distributed puts or gets.
+//! Benchmark workloads: YCSB's A, B, C, D and F, uniformly distributed puts or gets, and range reads.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::Arc;
@@ -15,6 +15,8 @@ pub(crate) enum Mix {
     Put,
     /// Reads only, of uniformly distributed keys
     Get,
+    /// Range reads only, each of all keys
+    Range,
     /// YCSB A: 50 % reads, 50 % writes
     A,
     /// YCSB B: 95 % reads, 5 % writes
@@ -27,13 +29,14 @@ pub(crate) enum Mix {
     F,
 }
 
-/// One operation that a benchmark client performs. The benchmark's keys are numbered, and each variant holds the number
+/// One operation that a benchmark client performs. The benchmark's keys are numbered, and a variant's field is the number
 /// of the key to access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum BenchOperation {
     Read(u32),
     Write(u32),
     ReadAndWrite(u32),
+    ReadAll,
 }
 
 /// A generator of random operations for a [`Mix`].
@@ -49,7 +52,7 @@ pub(super) struct Workload {
 
 impl Workload {
     pub(super) fn new(mix: Mix, keys: u32) -> Self {
-        let uniform = matches!(mix, Mix::Put | Mix::Get);
+        let uniform = matches!(mix, Mix::Put | Mix::Get | Mix::Range);
         let popularity = if uniform { Arc::default() } else { zipfian(keys) };
         Self { mix, keys: Arc::new(keys.into()), popularity }
     }
@@ -59,6 +62,7 @@ impl Workload {
         match self.mix {
             Mix::Put => BenchOperation::Write(self.key(random)),
             Mix::Get | Mix::C => BenchOperation::Read(self.key(random)),
+            Mix::Range => BenchOperation::ReadAll,
             Mix::A if percent < 50 => BenchOperation::Read(self.key(random)),
             Mix::B if percent < 95 => BenchOperation::Read(self.key(random)),
             Mix::A | Mix::B => BenchOperation::Write(self.key(random)),
@@ -149,7 +153,7 @@ mod tests {
                     keys += 1;
                 }
                 BenchOperation::Read(key) => assert!((keys - 10..keys).contains(&key), "{key} of {keys}"),
-                other @ BenchOperation::ReadAndWrite(_) => panic!("{other:?}"),
+                other @ (BenchOperation::ReadAndWrite(_) | BenchOperation::ReadAll) => panic!("{other:?}"),
             }
         }
         assert!(keys > 300);

@@ -5,15 +5,19 @@ use std::fmt::Write;
 use anyhow::{ensure, Context, Result};
 
 /// The systems in the chart, as (table column, legend, colour).
-const SYSTEMS: [(usize, &str, &str); 3] =
-    [(1, "etcd", "#8b949e"), (2, "raftkv, etcd's API", "#e69f00"), (4, "raftkv, own protocol", "#0072b2")];
+const SYSTEMS: [(usize, &str, &str); 4] = [
+    (1, "etcd, leader", "#8b949e"),
+    (2, "raftkv, leader", "#0072b2"),
+    (4, "etcd, spread", "#c9d1d9"),
+    (5, "raftkv, spread", "#e69f00"),
+];
 
 /// The x coordinate at which the bars start, in pixels.
-const LEFT: usize = 130;
+const LEFT: usize = 190;
 /// The y coordinate of the first bar, in pixels.
 const TOP: usize = 64;
 /// The length of the longest bar, in pixels.
-const LONGEST: f64 = 520.0;
+const LONGEST: f64 = 470.0;
 /// The height of a bar, in pixels.
 const BAR: usize = 12;
 
@@ -30,7 +34,7 @@ pub(super) fn chart(text: &str) -> Result<String> {
 "#
     );
     for (n, (_, name, colour)) in SYSTEMS.iter().enumerate() {
-        writeln!(out, r#"<text x="{}" y="46"><tspan fill="{colour}">■</tspan> {name}</text>"#, LEFT + n * 150)?;
+        writeln!(out, r#"<text x="{}" y="46"><tspan fill="{colour}">■</tspan> {name}</text>"#, LEFT + n * 130)?;
     }
     for (n, (load, rates)) in rows.iter().enumerate() {
         let top = TOP + n * group;
@@ -49,7 +53,7 @@ fn rows(text: &str) -> Result<Vec<(&str, Vec<f64>)>> {
     let mut rows = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix('|')) {
         let cells: Vec<_> = line.split('|').map(str::trim).collect();
-        let Some(load) = cells[0].strip_suffix(": a second") else { continue };
+        let Some(load) = cells[0].strip_suffix(": per second") else { continue };
         let rates: Option<_> = SYSTEMS.iter().map(|(column, ..)| cells.get(*column)?.parse::<f64>().ok()).collect();
         rows.push((load, rates.with_context(|| format!("expected a number for each system in `{line}`"))?));
     }
