@@ -24,7 +24,7 @@ const UI_TEST: &str = "compile_errors_match_the_snapshots";
 /// The ignored test that compares the parser with SANY. The standard modules in the jar are enough input for it.
 const PARSER_TEST: &str = "syntax::a_corpus_is_parsed_as_sany_parses_it";
 
-/// The ignored test that runs the `etcdctl` session of raftkv's README.
+/// The ignored test that runs the `etcdctl` session of raftkv's manual.
 const ETCDCTL_TEST: &str = "session::etcdctl_session_matches_the_documentation";
 
 /// The arguments of `cargo xtask test`.
