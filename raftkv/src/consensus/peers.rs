@@ -70,10 +70,7 @@ impl PeerPort {
             let (details, listed) = (Details::of(member), self.file.get(&id));
             let in_file = listed.filter(|_| !details.is_updated).map(|listed| listed.peers.clone());
             if let Some(address) = in_file.or(details.peers()).filter(|new| self.peers.get(&id).as_ref() != Some(new)) {
-                for (other, _) in self.peers.to_map().into_iter().filter(|(_, old)| *old == address) {
-                    self.peers.remove(&other);
-                }
-                self.peers.insert(id, address);
+                self.assign(id, address);
             }
             if let (None, Ok(address)) = (listed, details.clients.parse()) {
                 self.clients.insert(id, address);
@@ -83,6 +80,14 @@ impl PeerPort {
             }
         }
         self.founders.store(founders, Ordering::Relaxed);
+    }
+
+    /// Gives the peer address to the server `id`, and takes it from any other.
+    fn assign(&self, id: i64, address: Address) {
+        for (other, _) in self.peers.to_map().into_iter().filter(|(_, old)| *old == address) {
+            self.peers.remove(&other);
+        }
+        self.peers.insert(id, address);
     }
 
     /// Keeps the address books up to date. Never returns.
@@ -98,11 +103,14 @@ impl PeerPort {
         }
     }
 
-    /// Enters the addresses that a server has given for itself, unless its id or its address is known already.
-    fn learn(&self, id: i64, peers: &str, clients: &str) {
+    /// Enters the addresses that a server has given for itself, unless its id is known already.
+    ///
+    /// Only a server that `is_member` of this cluster may take the address of another id. That happens if it has replaced
+    /// a member that is still in this server's configuration, for example after an older snapshot was installed.
+    fn learn(&self, id: i64, is_member: bool, peers: &str, clients: &str) {
         let Ok(peers) = peers.parse::<Address>() else { return };
-        if self.peers.get(&id).is_none() && !self.peers.to_map().values().any(|known| *known == peers) {
-            self.peers.insert(id, peers);
+        if self.peers.get(&id).is_none() && (is_member || !self.peers.to_map().values().any(|known| *known == peers)) {
+            self.assign(id, peers);
         }
         if let (None, Ok(clients)) = (self.clients.get(&id), clients.parse()) {
             self.clients.insert(id, clients);
@@ -170,7 +178,7 @@ impl MappingMacro for Inbox {
             );
         }
         if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none() {
-            self.port.learn(from, peers.as_str(), clients.as_str());
+            self.port.learn(from, envelope.cluster != 0 && !is_foreign, peers.as_str(), clients.as_str());
         }
         Ok(envelope)
     }

@@ -102,6 +102,37 @@ fn a_wiped_member_exits_and_rejoins_as_a_learner() {
 }
 
 #[test]
+fn a_snapshot_from_before_the_leader_joined_does_not_hide_the_leader() {
+    scenario(|operator| async move {
+        let short_log = |node, directory| {
+            let mut settings = settings(node, 3, directory);
+            settings.consensus.keep = 20;
+            settings.consensus.joins = directory == "new";
+            settings
+        };
+        for node in 1..=3 {
+            operator.start(node, short_log(node, "data")).await;
+        }
+        let server = operator.handle(1);
+        while server.entries().0.index == 0 {
+            server.run(put("key")).await?;
+        }
+        for node in 2..=3 {
+            server.remove_member(operator.handle(node).id).await?;
+            operator.stop(node).await;
+            host::sleep(SECOND).await;
+            let id = server.add_member(&peer_url(node), false).await?;
+            operator.start(node, short_log(node, "new")).await;
+            operator.handle(node).read_barrier().await?;
+            host::sleep(SECOND).await;
+            let leader = (1..=3).map(|node| operator.handle(node)).find(|handle| Some(handle.id) == server.leader());
+            leader.expect("there is a leader").move_leader(id).await?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn an_old_copy_is_recognized_after_all_servers_have_restarted() {
     scenario(|operator| async move {
         let (leader, restored, _) = operator.found().await;
