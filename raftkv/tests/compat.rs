@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::json;
 
-use crate::cluster::{raftkv, Cluster, System};
+use crate::cluster::{raftkv, Cluster};
 
 fn release(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat/b166118").join(path)
@@ -19,7 +19,7 @@ fn release(path: &str) -> PathBuf {
 
 /// Returns a stopped cluster with the recorded data and configuration, on free ports.
 fn recorded_cluster() -> Cluster {
-    let cluster = Cluster::new(System::Raftkv);
+    let cluster = Cluster::stopped();
     frozen::copy_directory(&release("files/raftkv/data"), &cluster.path("data"));
     fs::copy(release("raftkv/secret"), cluster.path("secret")).unwrap();
     let config = fs::read_to_string(release("raftkv/cluster.toml")).unwrap();

@@ -14,7 +14,7 @@ use raftkv::model::Wish;
 use raftkv::wire::ClientRequest;
 use serde_json::json;
 
-use crate::cluster::{free_port, raftkv, text, Cluster, System};
+use crate::cluster::{free_port, raftkv, text, Cluster};
 
 #[test]
 fn a_cluster_survives_the_death_of_its_leader() {
@@ -158,7 +158,7 @@ fn adding_an_unknown_server_closes_the_connection() {
 
 #[test]
 fn a_server_without_a_certificate_is_left_out() {
-    let mut cluster = Cluster::new(System::Raftkv);
+    let mut cluster = Cluster::stopped();
     let certified = rcgen::generate_simple_self_signed(["raftkv".to_owned()]).expect("the name is valid");
     let write = |name, text: String| fs::write(cluster.path(name), text).expect("a file can be written");
     write("all.pem", certified.cert.pem());
@@ -175,7 +175,7 @@ fn a_server_without_a_certificate_is_left_out() {
 
 #[test]
 fn an_unresolved_configuration_keeps_names_and_listen_addresses() {
-    let cluster = Cluster::new(System::Raftkv);
+    let cluster = Cluster::stopped();
     let server = "[[server]]\npeers = 'kv:1'\nclients = 'kv:2'\nlisten_peers = '0.0.0.0:3'\n";
     fs::write(cluster.path("named.toml"), format!("data = 'data'\n{}{server}", server.replace("kv", "other")))
         .expect("a file can be written");
@@ -208,7 +208,7 @@ fn a_server_keeps_its_data_private_and_reports_a_torn_log() {
 
 #[test]
 fn metrics_count_committed_steps() {
-    let (mut cluster, address) = (Cluster::new(System::Raftkv), format!("127.0.0.1:{}", free_port()));
+    let (mut cluster, address) = (Cluster::stopped(), format!("127.0.0.1:{}", free_port()));
     let server = cluster.server(0).args(["--metrics", &address]).stderr(Stdio::null()).spawn();
     cluster.servers[0] = Some(server.expect("the process starts"));
     // With server 3 down, every quorum includes server 1, which exports the metrics.

@@ -1,4 +1,4 @@
-//! A test harness that runs a three-server cluster of raftkv or etcd as child processes.
+//! A test harness that runs a three-server cluster of raftkv as child processes.
 //!
 //! Servers are identified by their index, 0 to 2, which is the server id minus one.
 
@@ -17,17 +17,8 @@ use serde_json::Value;
 /// The timeout for anything that a test waits for, generous enough for a loaded machine.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The server implementation that a test cluster runs.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum System {
-    Raftkv,
-    /// etcd itself, to validate the tests against another implementation.
-    Etcd,
-}
-
 /// Three servers, each in its own process. Dropping the cluster kills them all.
 pub struct Cluster {
-    pub system: System,
     directory: tempfile::TempDir,
     /// Two ports per server: its peer port, then its client port.
     pub ports: Vec<u16>,
@@ -49,10 +40,6 @@ pub fn raftkv() -> PathBuf {
     std::env::var_os("RAFTKV").map_or(env!("CARGO_BIN_EXE_raftkv").into(), PathBuf::from)
 }
 
-fn own_config(server: usize) -> String {
-    format!("server-{}.toml", server + 1)
-}
-
 /// Returns a process's standard output followed by its standard error.
 pub fn text(output: &Output) -> String {
     String::from_utf8_lossy(&[&*output.stdout, &*output.stderr].concat()).into_owned()
@@ -70,7 +57,7 @@ pub fn free_port() -> u16 {
 
 impl Cluster {
     pub fn start() -> Self {
-        let mut cluster = Self::new(System::Raftkv);
+        let mut cluster = Self::stopped();
         cluster.run_all();
         // Wait for the first election, so that the test's first request does not have to.
         cluster.leader();
@@ -78,13 +65,13 @@ impl Cluster {
     }
 
     /// Creates the cluster's directory and configuration without starting any server.
-    pub fn new(system: System) -> Self {
+    pub fn stopped() -> Self {
         let directory = tempfile::tempdir().expect("a directory can be made");
         let ports: Vec<u16> = (0..6).map(|_| free_port()).collect();
         let etcd: Vec<u16> = (0..3).map(|_| free_port()).collect();
         fs::write(directory.path().join("secret"), "known to servers and clients").expect("a file can be written");
         let (servers, environment) = (vec![None, None, None], Vec::new());
-        let cluster = Self { system, directory, ports, etcd, servers, environment };
+        let cluster = Self { directory, ports, etcd, servers, environment };
         cluster.write("cluster.toml", |server| cluster.ports[2 * server]);
         cluster
     }
@@ -103,14 +90,14 @@ impl Cluster {
     }
 
     pub fn run_all(&mut self) {
-        // Spawn all servers before waiting, because an etcd server becomes ready only once it has a quorum.
         (0..3).for_each(|server| self.spawn(server));
         (0..3).for_each(|server| self.wait(server));
     }
 
     /// Returns the server's own configuration file if it has one, and the shared file otherwise.
     fn config(&self, server: usize) -> PathBuf {
-        Some(self.path(&own_config(server))).filter(|own| own.exists()).unwrap_or(self.path("cluster.toml"))
+        let own = self.path(&format!("server-{}.toml", server + 1));
+        Some(own).filter(|own| own.exists()).unwrap_or(self.path("cluster.toml"))
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -121,22 +108,8 @@ impl Cluster {
         // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the server.
         let mut command = Command::new("sh");
         command.args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""]);
-        match self.system {
-            System::Raftkv => {
-                command.arg(raftkv()).args(["server", "--config"]).arg(self.config(server));
-                command.args(["--id", &(server + 1).to_string()]);
-            }
-            System::Etcd => {
-                let url = |port: u16| format!("http://127.0.0.1:{port}");
-                let members = (0..3).map(|other| format!("server-{other}={}", url(self.ports[2 * other])));
-                let (peers, clients) = (url(self.ports[2 * server]), url(self.etcd[server]));
-                command.args(["etcd", "--name", &format!("server-{server}"), "--data-dir"]);
-                command.arg(self.path(&format!("etcd-{server}")));
-                command.args(["--initial-cluster", &members.collect::<Vec<_>>().join(",")]);
-                command.args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers]);
-                command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);
-            }
-        }
+        command.arg(raftkv()).args(["server", "--config"]).arg(self.config(server));
+        command.args(["--id", &(server + 1).to_string()]);
         command.envs(self.environment.iter().cloned()).stdin(Stdio::null());
         command
     }
@@ -160,9 +133,8 @@ impl Cluster {
     }
 
     fn wait(&self, server: usize) {
-        let (ready, started) = (["is ready", "ready to serve client requests"], Instant::now());
-        let is_ready = |log: String| ready.iter().any(|ready| log.contains(ready));
-        while !fs::read_to_string(self.stderr_path(server)).is_ok_and(is_ready) {
+        let started = Instant::now();
+        while !fs::read_to_string(self.stderr_path(server)).is_ok_and(|log| log.contains("is ready")) {
             assert!(started.elapsed() < TIMEOUT, "server {} is not ready", server + 1);
             thread::sleep(Duration::from_millis(10));
         }

@@ -76,7 +76,7 @@ impl TokenUses {
 
 /// Returns the password with which `root` logs in to a cluster that has `secret`, until authentication is enabled.
 ///
-/// The password does not reveal the secret, so somebody who overhears it cannot pose as a server.
+/// The password does not reveal the secret, so an eavesdropper cannot pose as a server.
 #[must_use]
 pub fn bootstrap_password(secret: &Secret) -> String {
     secret.sign(&[PASSWORD_PURPOSE]).iter().map(|byte| format!("{byte:02x}")).collect()
