@@ -75,8 +75,10 @@ impl Sessions {
     pub(crate) fn deliver(&self, replies: &Seq<ReplyRecord>) {
         let routes = self.routes.lock();
         for reply in replies.iter() {
-            // Dropping a reply when the queue is full is safe, because the session retries.
-            let _ = routes.get(reply.client()).map(|session| session.try_send(reply.clone()));
+            if let Some(session) = routes.get(reply.client()) {
+                // Dropping a reply when the queue is full is safe, because the session retries.
+                let _ = session.try_send(reply.clone());
+            }
         }
     }
 

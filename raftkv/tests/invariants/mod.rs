@@ -88,6 +88,7 @@ impl Observer {
             return Ok(());
         }
         self.checked = now;
+        #[allow(clippy::mutable_key_type, reason = "a value's bytes never change")]
         let mut settled = self.acknowledged.clone();
         for (_, content) in replicas.iter().flat_map(|replica| replica.store.keys.iter()) {
             let made = self.revisions.entry(content.value.clone()).or_insert(content.modified);

@@ -83,6 +83,7 @@ impl Dispatcher {
         self.catch_up();
         let Index { store, by_prefix, lengths } = &mut *self.index.lock();
         let prefix = shared_prefix(range);
+        #[allow(clippy::mutable_key_type, reason = "a key's bytes never change")]
         let ranges = by_prefix.entry(prefix.to_vec()).or_insert_with(|| {
             *lengths.entry(prefix.len()).or_default() += 1;
             HashMap::new()

@@ -197,7 +197,8 @@ impl WatchStream {
                 }
             }
             Some(RequestUnion::CancelRequest(request)) => {
-                if self.remove(request.watch_id) {
+                let existed = self.remove(request.watch_id);
+                if existed {
                     let response = self.response(request.watch_id, state::revision(&self.service.watches.store()));
                     self.ready.push_back(WatchResponse { canceled: true, ..response });
                 }
