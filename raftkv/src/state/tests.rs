@@ -38,7 +38,7 @@ fn a_view_equals_the_keys_at_its_revision() {
         stores.push(match random.u8(..40) {
             0 if store.history.len() > 9 => run(store.clone(), [Action::Compact { revision: store.compacted + 9 }]),
             ..8 => run(store, [Action::Delete { from, to, reports: false }, put]),
-            ..12 => run(store, [Action::Delete { from, to, reports: false }]),
+            8..12 => run(store, [Action::Delete { from, to, reports: false }]),
             _ => run(store, [put]),
         });
         // Concurrent readers have stores of different ages.
