@@ -476,13 +476,13 @@ ReadFor(machine, index, request) ==
   \* also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
   \* is committed, or was acknowledged in the message's term. A greeting and its response have no term.
   macro Send(messages) {
-    with (all = messages) {
-      send := [s \in DOMAIN all |->
-                 [message |-> all[s], disk |-> identity.disk,
+    with (outgoing = messages) {
+      send := [peer \in DOMAIN outgoing |->
+                 [message |-> outgoing[peer], disk |-> identity.disk,
                   cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                  yourDisk |-> DiskOf(configuration, s),
-                  yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                    IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                  yourDisk |-> DiskOf(configuration, peer),
+                  yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                    IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
     };
   }
 
@@ -1394,21 +1394,22 @@ ReadFor(machine, index, request) ==
                       \* and an index that this disk has held. That index is committed, or was acknowledged in the
                       \* message's term. A greeting and its response have no term.
                       Send(state, message) ==
-                        LET all == message.from
-                                   :> [kind |-> Standing, from |-> self, term |-> 0,
-                                       configuration |-> [state.settled EXCEPT
-                                                           !.retired = IF message.from
-                                                                          \in DOMAIN state.configuration.members
-                                                                       THEN {}
-                                                                       ELSE @]]
+                        LET outgoing == message.from
+                                        :> [kind |-> Standing, from |-> self, term |-> 0,
+                                            configuration |-> [state.settled EXCEPT
+                                                                !.retired = IF message.from
+                                                                               \in DOMAIN state.configuration.members
+                                                                            THEN {}
+                                                                            ELSE @]]
                         IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
                       \* it has already sent.
@@ -1447,22 +1448,20 @@ ReadFor(machine, index, request) ==
                         (IF LeaseReads THEN {[state EXCEPT !.promiseRead = FALSE]} ELSE {})
                         \cup {[state EXCEPT !.promises[self] = {}, !.promiseRead = TRUE]}
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
+                      \* Macro Send(...)
                       Send2(state, m, granted) ==
-                        LET all == m.from
-                                   :> [kind |-> Vote, from |-> self, term |-> state.term, ballot |-> m.ballot,
-                                       granted |-> granted]
+                        LET outgoing == m.from
+                                        :> [kind |-> Vote, from |-> self, term |-> state.term, ballot |-> m.ballot,
+                                            granted |-> granted]
                         IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro HandleRequestVote: Grants a vote or pre-vote if the candidate's log is up to date and no
                       \* lease promise forbids it. A pre-vote changes no persistent state, and is granted only by a
@@ -1488,23 +1487,22 @@ ReadFor(machine, index, request) ==
                                             : state3 \in states}
                                   : state2 \in afterReadPromise}
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
+                      \* Macro Send(...)
                       Send3(state, wanted) ==
-                        LET all == [s \in state.configuration.voters \ {self} |->
-                                     [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
-                                      inSpite |-> wanted, last |-> Last(state.snapshot, state.log),
-                                      lastTerm |-> LastTerm(state.snapshot, state.log)]]
+                        LET outgoing == [s \in state.configuration.voters \ {self} |->
+                                          [kind |-> RequestVote, from |-> self, term |-> state.term,
+                                           ballot |-> state.ballot, inSpite |-> wanted,
+                                           last |-> Last(state.snapshot, state.log),
+                                           lastTerm |-> LastTerm(state.snapshot, state.log)]]
                         IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro AskForVotes: Requests votes: a pre-vote if `ballot` is greater than `term`, and a real
                       \* election if they are equal. `wanted`, sent as `inSpite`, marks an election for a leadership
@@ -1519,30 +1517,27 @@ ReadFor(machine, index, request) ==
                         LET state2 == [state EXCEPT !.role = Candidate, !.leader = Nobody, !.term = state.term + 1]
                         IN AskForVotes([state2 EXCEPT !.ballot = state2.term, !.vote = self], wanted)
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
+                      \* Macro Send(...)
                       Send4(state, to2, all, upTo) ==
-                        LET all_1 == [s \in to2 |->
-                                       IF state.next[s] <= state.snapshot.from
-                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                             round |-> state.round,
-                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                             previous |-> state.next[s] - 1,
-                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                        LET outgoing == [s \in to2 |->
+                                          IF state.next[s] <= state.snapshot.from
+                                          THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                                round |-> state.round,
+                                                snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                          ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                                previous |-> state.next[s] - 1,
+                                                previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                                entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                                commit |-> state.commit, round |-> state.round, held |-> state.held]]
                         IN WritePost(state,
-                                     [s_2 \in DOMAIN all_1 |->
-                                       [message |-> all_1[s_2], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_2),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_2)),
-                                                          IF all_1[s_2].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_2))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
                       \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
@@ -1635,26 +1630,24 @@ ReadFor(machine, index, request) ==
                                !.held = [disk \in DOMAIN known |-> Max(known[disk], Reached(state.held, disk))]]
                            ELSE state
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
+                      \* Macro Send(...)
                       Send5(state, m, fits, until) ==
-                        LET all == m.from
-                                   :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
-                                       round |-> IF m.term = state.term THEN m.round ELSE -1,
-                                       index |-> IF fits THEN until
-                                                 ELSE IF m.previous > Last(state.snapshot, state.log)
-                                                 THEN Last(state.snapshot, state.log)
-                                                 ELSE state.commit]
+                        LET outgoing == m.from
+                                        :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> fits,
+                                            round |-> IF m.term = state.term THEN m.round ELSE -1,
+                                            index |-> IF fits THEN until
+                                                      ELSE IF m.previous > Last(state.snapshot, state.log)
+                                                      THEN Last(state.snapshot, state.log)
+                                                      ELSE state.commit]
                         IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro HandleAppendEntries: `fits` is the consistency check on prevLogIndex (`previous`) and
                       \* prevLogTerm. If it fails, the response's `index` is a hint: the leader should resume after that
@@ -1691,49 +1684,7 @@ ReadFor(machine, index, request) ==
                                        ELSE state2}
                         IN UNION {Send5(state3, m, fits, until) : state3 \in states}
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send6(state, to2, all, upTo) ==
-                        LET all_3 == [s \in to2 |->
-                                       IF state.next[s] <= state.snapshot.from
-                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                             round |-> state.round,
-                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                             previous |-> state.next[s] - 1,
-                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
-                        IN WritePost(state,
-                                     [s_4 \in DOMAIN all_3 |->
-                                       [message |-> all_3[s_4], disk |-> identity.disk,
-                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_4),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_4)),
-                                                          IF all_3[s_4].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_4))]])
-
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate2(state, to2) ==
-                        LET all == state.log \o state.fresh
-                            upTo == [s \in to2 |->
-                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
-                                               WindowBytes)]
-                            afterSend6 == Send6(state, to2, all, upTo)
-                        IN {[state2 EXCEPT
-                              !.next = [s \in DOMAIN state.next |->
-                                         IF s \notin to2 THEN state.next[s]
-                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
-                                         ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend6}
-
-                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
-                      \* configuration takes effect at once.
+                      \* Macro AppendChange(<<Bound(configuration, m.from :> disk)>>)
                       AppendChange2(state, m, disk2) ==
                         LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
@@ -1753,7 +1704,7 @@ ReadFor(machine, index, request) ==
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
                                                     !.resent = [s \in others |-> Reached(state.resent, s)]]}
-                                  IN UNION {Replicate2(state3, others) : state3 \in states2}
+                                  IN UNION {Replicate(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
                       \* Macro Commit: Advances the commit index to the greatest index that a quorum has on disk. The
@@ -1772,116 +1723,31 @@ ReadFor(machine, index, request) ==
                       \* echo it, so the leader can tell that a response is to a message sent after this point.
                       BeginRound(state) == [state EXCEPT !.round = state.round + 1]
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send7(state, to2, all, upTo) ==
-                        LET all_5 == [s \in to2 |->
-                                       IF state.next[s] <= state.snapshot.from
-                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                             round |-> state.round,
-                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                             previous |-> state.next[s] - 1,
-                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                      \* Macro Send(...)
+                      Send6(state) ==
+                        LET outgoing == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> state.term]
                         IN WritePost(state,
-                                     [s_6 \in DOMAIN all_5 |->
-                                       [message |-> all_5[s_6], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_6),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_6)),
-                                                          IF all_5[s_6].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_6))]])
-
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate3(state, to2) ==
-                        LET all == state.log \o state.fresh
-                            upTo == [s \in to2 |->
-                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
-                                               WindowBytes)]
-                            afterSend7 == Send7(state, to2, all, upTo)
-                        IN {[state2 EXCEPT
-                              !.next = [s \in DOMAIN state.next |->
-                                         IF s \notin to2 THEN state.next[s]
-                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
-                                         ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend7}
-
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send8(state) ==
-                        LET all == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> state.term]
-                        IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
-                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro OfferLeadership: Tells the target of a leadership transfer to start an election, once its
                       \* log is complete.
                       OfferLeadership(state) ==
                         IF state.match[state.heir] = Last(state.snapshot, state.log \o state.fresh) THEN
-                          UNION {Send8(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
+                          UNION {Send6(state2) : state2 \in {[state EXCEPT !.handing = TRUE]}}
                         ELSE {state}
 
                       \* Macro HandOver: Begins a leadership transfer. The leader takes no requests until its next
                       \* quorum check, so that `to` catches up.
                       HandOver(state, to2) == OfferLeadership([state EXCEPT !.heir = to2])
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send9(state, to2, all, upTo) ==
-                        LET all_7 == [s \in to2 |->
-                                       IF state.next[s] <= state.snapshot.from
-                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                             round |-> state.round,
-                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                             previous |-> state.next[s] - 1,
-                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
-                        IN WritePost(state,
-                                     [s_8 \in DOMAIN all_7 |->
-                                       [message |-> all_7[s_8], disk |-> identity.disk,
-                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_8),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_8)),
-                                                          IF all_7[s_8].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_8))]])
-
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate4(state, to2) ==
-                        LET all == state.log \o state.fresh
-                            upTo == [s \in to2 |->
-                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
-                                               WindowBytes)]
-                            afterSend9 == Send9(state, to2, all, upTo)
-                        IN {[state2 EXCEPT
-                              !.next = [s \in DOMAIN state.next |->
-                                         IF s \notin to2 THEN state.next[s]
-                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
-                                         ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend9}
-
-                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
-                      \* configuration takes effect at once.
+                      \* Macro AppendChange(<<Reconfigured(configuration, order)>>)
                       AppendChange3(state, order) ==
                         LET all == state.log \o state.fresh
                             index == Last(state.snapshot, all) + 1
@@ -1901,7 +1767,7 @@ ReadFor(machine, index, request) ==
                                                     !.match = [s \in others |-> Reached(state.match, s)],
                                                     !.heard = [s \in others |-> Reached(state.heard, s)],
                                                     !.resent = [s \in others |-> Reached(state.resent, s)]]}
-                                  IN UNION {Replicate4(state3, others) : state3 \in states2}
+                                  IN UNION {Replicate(state3, others) : state3 \in states2}
                                   : state2 \in states}
 
                       \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
@@ -1949,7 +1815,7 @@ ReadFor(machine, index, request) ==
                                               !.next[m.from] = m.index + 1,
                                               !.resent[m.from] = state3.round]
                                        ELSE state2}
-                            afterReplicate3 ==
+                            afterReplicate ==
                               UNION {LET all == state.log \o state.fresh
                                      IN IF \/ state3.next[m.from] <= state.snapshot.from
                                            \/ m.fits /\ state3.match[m.from] < state.snapshot.from
@@ -1957,14 +1823,14 @@ ReadFor(machine, index, request) ==
                                               <= BatchEnd(state.snapshot, all, state3.match[m.from],
                                                           Last(state.snapshot, all), Window, WindowBytes)
                                         THEN
-                                          Replicate3(state3, {m.from})
+                                          Replicate(state3, {m.from})
                                         ELSE {state3}
                                      : state3 \in states}
                         IN UNION {IF state.heir = m.from THEN OfferLeadership(state3)
                                   ELSE IF state.configuration.members[m.from].promotes THEN
                                     HandleOrder(state3, NewOrder(Promote, m.from))
                                   ELSE {state3}
-                                  : state3 \in afterReplicate3}
+                                  : state3 \in afterReplicate}
 
                       \* Macro HandleResponse: Binds a member to a disk that responds, and ignores any other disk.
                       \* Binding waits like any change of the configuration, so that no two leaders can rely on
@@ -1982,22 +1848,20 @@ ReadFor(machine, index, request) ==
                                     : state2 \in afterAppendChange2}
                         ELSE {state}
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send10(state, m) ==
-                        LET all == m.from
-                                   :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> TRUE,
-                                       round |-> m.round, index |-> m.snapshot.index]
+                      \* Macro Send(...)
+                      Send7(state, m) ==
+                        LET outgoing == m.from
+                                        :> [kind |-> Appended, from |-> self, term |-> state.term, fits |-> TRUE,
+                                            round |-> m.round, index |-> m.snapshot.index]
                         IN WritePost(state,
-                                     [s \in DOMAIN all |->
-                                       [message |-> all[s], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s)),
-                                                          IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
                       \* Macro HandleInstallSnapshot
                       HandleInstallSnapshot(state, m) ==
@@ -2027,140 +1891,53 @@ ReadFor(machine, index, request) ==
                                                                         term |-> m.snapshot.term,
                                                                         commit |-> state3.commit] EXCEPT !.commit = 0]]]
                                          ELSE state2}
-                          IN UNION {Send10(state3, m) : state3 \in states}
+                          IN UNION {Send7(state3, m) : state3 \in states}
                         ELSE {state}
-
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send11(state, to2, all, upTo) ==
-                        LET all_9 == [s \in to2 |->
-                                       IF state.next[s] <= state.snapshot.from
-                                       THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                             round |-> state.round,
-                                             snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                       ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                             previous |-> state.next[s] - 1,
-                                             previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                             entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                             commit |-> state.commit, round |-> state.round, held |-> state.held]]
-                        IN WritePost(state,
-                                     [s_10 \in DOMAIN all_9 |->
-                                       [message |-> all_9[s_10], disk |-> identity.disk,
-                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_10),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_10)),
-                                                          IF all_9[s_10].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_10))]])
-
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate5(state, to2) ==
-                        LET all == state.log \o state.fresh
-                            upTo == [s \in to2 |->
-                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
-                                               WindowBytes)]
-                            afterSend11 == Send11(state, to2, all, upTo)
-                        IN {[state2 EXCEPT
-                              !.next = [s \in DOMAIN state.next |->
-                                         IF s \notin to2 THEN state.next[s]
-                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
-                                         ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend11}
-
-                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
-                      \* configuration takes effect at once.
-                      AppendChange4(state, founded) ==
-                        LET all == state.log \o state.fresh
-                            index == Last(state.snapshot, all) + 1
-                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
-                                       end |-> EndAt(state.snapshot, all, index - 1),
-                                       change |-> IF (IF founded = state.configuration THEN <<>> ELSE <<founded>>)
-                                                     = <<>>
-                                                  THEN <<>>
-                                                  ELSE <<[(IF founded = state.configuration THEN <<>>
-                                                           ELSE <<founded>>)[1] EXCEPT !.index = index]>>]
-                            states == {[state EXCEPT
-                                         !.fresh = Append(state.fresh, entry2),
-                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
-                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
-                                      states2 == {[state2 EXCEPT
-                                                    !.next = [s \in others |->
-                                                               IF s \in DOMAIN state.next THEN state.next[s]
-                                                               ELSE index],
-                                                    !.match = [s \in others |-> Reached(state.match, s)],
-                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
-                                  IN UNION {Replicate5(state3, others) : state3 \in states2}
-                                  : state2 \in states}
-
-                      \* Macro Lead: Becomes the leader and appends an entry, whose commit also commits the entries of
-                      \* earlier terms. The first leader uses this entry to give the cluster its identity, and to bind
-                      \* the members that have elected it.
-                      Lead2(state) ==
-                        LET states == {[state EXCEPT
-                                         !.role = Leader,
-                                         !.leader = self,
-                                         !.first = Last(state.snapshot, state.log) + 1,
-                                         !.silent = DOMAIN state.configuration.members
-                                                    \ (DOMAIN state.votes \cup {self})]}
-                        IN UNION {LET founded == [Bound(state.configuration, state.votes) EXCEPT
-                                                   !.cluster = IF @ = 0 THEN identity.cluster ELSE @]
-                                  IN AppendChange4(state2, founded)
-                                  : state2 \in states}
 
                       \* Macro HandleTimeoutNow: Starts an election for a leadership transfer. The heir of a removed
                       \* leader may be the only voter.
                       HandleTimeoutNow(state, m) ==
                         IF state.role = Follower /\ m.term = state.term THEN
                           LET afterStartElection == StartElection(state, TRUE)
-                          IN UNION {IF state.configuration.voters = {self} THEN Lead2(state2) ELSE {state2}
+                          IN UNION {IF state.configuration.voters = {self} THEN Lead(state2) ELSE {state2}
                                     : state2 \in afterStartElection}
                         ELSE {state}
 
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send12(state, all, upTo) ==
-                        LET all_11 == [s \in DOMAIN state.next |->
-                                        IF state.next[s] <= state.snapshot.from
-                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                              round |-> state.round,
-                                              snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                              previous |-> state.next[s] - 1,
-                                              previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                              entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                              commit |-> state.commit, round |-> state.round, held |-> state.held]]
+                      \* Macro Send(...)
+                      Send8(state, all, upTo) ==
+                        LET outgoing == [s \in DOMAIN state.next |->
+                                          IF state.next[s] <= state.snapshot.from
+                                          THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                                round |-> state.round,
+                                                snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
+                                          ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                                previous |-> state.next[s] - 1,
+                                                previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
+                                                entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
+                                                commit |-> state.commit, round |-> state.round, held |-> state.held]]
                         IN WritePost(state,
-                                     [s_12 \in DOMAIN all_11 |->
-                                       [message |-> all_11[s_12], disk |-> identity.disk,
+                                     [peer \in DOMAIN outgoing |->
+                                       [message |-> outgoing[peer], disk |-> identity.disk,
                                         cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                     ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_12),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_12)),
-                                                          IF all_11[s_12].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_12))]])
+                                        yourDisk |-> DiskOf(state.configuration, peer),
+                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, peer)),
+                                                          IF outgoing[peer].term = 0 THEN 0
+                                                          ELSE Reached(state.match, peer))]])
 
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate6(state) ==
+                      \* Macro Replicate(DOMAIN next)
+                      Replicate2(state) ==
                         LET all == state.log \o state.fresh
                             upTo == [s \in DOMAIN state.next |->
                                       BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
                                                WindowBytes)]
-                            afterSend12 == Send12(state, all, upTo)
+                            afterSend8 == Send8(state, all, upTo)
                         IN {[state2 EXCEPT
                               !.next = [s \in DOMAIN state.next |->
                                          IF s \notin DOMAIN state.next THEN state.next[s]
                                          ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
                                          ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend12}
+                            : state2 \in afterSend8}
 
                       \* Macro HandleRequests: Handles a batch of client requests that the server `origin` will answer.
                       \* Writes become log entries. Reads use the ReadIndex protocol: they wait until a quorum confirms
@@ -2191,102 +1968,9 @@ ReadFor(machine, index, request) ==
                                                                           requests |-> [i \in 1..Len(gets) |->
                                                                                          gets[i].request]])]
                                                  ELSE state2}
-                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate6(state3) ELSE {state3}
+                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate2(state3) ELSE {state3}
                                             : state3 \in states}
                                   : servers \in SUBSET {s \in Servers : self \in state.promises[s]}}
-
-                      \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                      \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                      \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                      \* message's term. A greeting and its response have no term.
-                      Send13(state, to2, all, upTo) ==
-                        LET all_13 == [s \in to2 |->
-                                        IF state.next[s] <= state.snapshot.from
-                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                              round |-> state.round,
-                                              snapshot |-> Behind(state.snapshot, all, state.snapshot.index)]
-                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                              previous |-> state.next[s] - 1,
-                                              previousTerm |-> TermAt(state.snapshot, all, state.next[s] - 1),
-                                              entries |-> Entries(state.snapshot, all, state.next[s], upTo[s]),
-                                              commit |-> state.commit, round |-> state.round, held |-> state.held]]
-                        IN WritePost(state,
-                                     [s_14 \in DOMAIN all_13 |->
-                                       [message |-> all_13[s_14], disk |-> identity.disk,
-                                        cluster |-> IF state.role = Leader THEN state.configuration.cluster
-                                                    ELSE state.settled.cluster,
-                                        yourDisk |-> DiskOf(state.configuration, s_14),
-                                        yourIndex |-> Max(Reached(state.held, DiskOf(state.configuration, s_14)),
-                                                          IF all_13[s_14].term = 0 THEN 0
-                                                          ELSE Reached(state.match, s_14))]])
-
-                      \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no
-                      \* entries to send, the message is a heartbeat. A server that needs compacted entries gets the
-                      \* snapshot instead. `next` advances without waiting for a response (pipelining).
-                      Replicate7(state, to2) ==
-                        LET all == state.log \o state.fresh
-                            upTo == [s \in to2 |->
-                                      BatchEnd(state.snapshot, all, state.match[s], Last(state.snapshot, all), Window,
-                                               WindowBytes)]
-                            afterSend13 == Send13(state, to2, all, upTo)
-                        IN {[state2 EXCEPT
-                              !.next = [s \in DOMAIN state.next |->
-                                         IF s \notin to2 THEN state.next[s]
-                                         ELSE IF state.next[s] <= state.snapshot.from THEN state.snapshot.index + 1
-                                         ELSE Max(state.next[s], upTo[s] + 1)]]
-                            : state2 \in afterSend13}
-
-                      \* Macro AppendChange: Appends an entry without a request, which holds `change`. A new
-                      \* configuration takes effect at once.
-                      AppendChange5(state, order) ==
-                        LET all == state.log \o state.fresh
-                            index == Last(state.snapshot, all) + 1
-                            entry2 == [term |-> state.term, request |-> NoRequest, origin |-> Nobody,
-                                       end |-> EndAt(state.snapshot, all, index - 1),
-                                       change |-> IF <<Reconfigured(state.configuration, order)>> = <<>> THEN <<>>
-                                                  ELSE <<[<<Reconfigured(state.configuration, order)>>[1] EXCEPT
-                                                           !.index = index]>>]
-                            states == {[state EXCEPT
-                                         !.fresh = Append(state.fresh, entry2),
-                                         !.configuration = Newest(state.configuration, <<entry2>>)]}
-                        IN UNION {LET others == DOMAIN state2.configuration.members \ {self}
-                                      states2 == {[state2 EXCEPT
-                                                    !.next = [s \in others |->
-                                                               IF s \in DOMAIN state.next THEN state.next[s]
-                                                               ELSE index],
-                                                    !.match = [s \in others |-> Reached(state.match, s)],
-                                                    !.heard = [s \in others |-> Reached(state.heard, s)],
-                                                    !.resent = [s \in others |-> Reached(state.resent, s)]]}
-                                  IN UNION {Replicate7(state3, others) : state3 \in states2}
-                                  : state2 \in states}
-
-                      \* Macro HandleOrder: Carries out an operator's request, or drops it. A change waits until the
-                      \* previous change and an entry of the current term are committed, so that the voters of any two
-                      \* leaders differ by at most one server. A learner becomes a voter only when it has caught up, and
-                      \* a voter is removed only if a quorum of the others responds.
-                      HandleOrder2(state, order) ==
-                        LET s2 == order.server
-                            rest == state.configuration.voters \ {order.server}
-                        IN IF /\ state.role = Leader
-                              /\ self \in state.configuration.voters
-                              /\ state.heir = Nobody
-                              /\ order.base \in {0, state.configuration.index}
-                           THEN
-                             IF order.operation = MoveLeader THEN
-                               IF s2 \in state.configuration.voters \ {self} THEN HandOver(state, s2) ELSE {state}
-                             ELSE IF /\ state.commit >= Max(state.first, state.configuration.index)
-                                     /\ (s2 \in DOMAIN state.configuration.members)
-                                        = (order.operation \notin {AddVoter, AddLearner})
-                                     /\ order.operation = Promote
-                                        => /\ s2 \notin state.configuration.voters \cup state.silent
-                                           /\ state.match[s2] >= Max(state.first, state.commit - Window)
-                                     /\ order.operation = Remove
-                                        => IsQuorum({v \in rest \ state.silent : DiskOf(state.configuration, v) # 0},
-                                                    rest)
-                             THEN
-                               AppendChange5(state, order)
-                             ELSE {state}
-                           ELSE {state}
 
                       \* Macro HandleCommitted: Handles the leader's commit index, which is also the read index of the
                       \* forwarded reads that come with it. The reads make the round trip so that a restarted follower
@@ -2333,7 +2017,7 @@ ReadFor(machine, index, request) ==
                                     IF m.from \in DOMAIN state2.next /\ state2.heir = Nobody THEN
                                       HandleRequests(state2, m.batch, m.from)
                                     ELSE {state2}
-                                  ELSE IF m.kind = Propose THEN HandleOrder2(state2, m.order)
+                                  ELSE IF m.kind = Propose THEN HandleOrder(state2, m.order)
                                   ELSE
                                     {IF m.kind = Committed THEN HandleCommitted(state2, m)
                                      ELSE IF m.kind = Standing THEN HandleStanding(state2, m.configuration)
@@ -2448,18 +2132,20 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send(state, wanted) ==
-                      LET all == [s \in state.configuration.voters \ {self} |->
-                                   [kind |-> RequestVote, from |-> self, term |-> state.term, ballot |-> state.ballot,
-                                    inSpite |-> wanted, last |-> Last(snapshot, state.log),
-                                    lastTerm |-> LastTerm(snapshot, state.log)]]
+                      LET outgoing == [s \in state.configuration.voters \ {self} |->
+                                        [kind |-> RequestVote, from |-> self, term |-> state.term,
+                                         ballot |-> state.ballot, inSpite |-> wanted,
+                                         last |-> Last(snapshot, state.log),
+                                         lastTerm |-> LastTerm(snapshot, state.log)]]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(state.configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro AskForVotes: Requests votes: a pre-vote if `ballot` is greater than `term`, and a real
                     \* election if they are equal. `wanted`, sent as `inSpite`, marks an election for a leadership
@@ -2474,29 +2160,26 @@ ReadFor(machine, index, request) ==
                       LET state2 == [state EXCEPT !.role = Candidate, !.leader = Nobody, !.term = state.term + 1]
                       IN AskForVotes([state2 EXCEPT !.ballot = state2.term, !.vote = self], wanted)
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send2(state, to2, all, upTo) ==
-                      LET all_15 == [s \in to2 |->
-                                      IF state.next[s] <= snapshot.from
-                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
-                                            round |-> round, snapshot |-> Behind(snapshot, all, snapshot.index)]
-                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
-                                            previous |-> state.next[s] - 1,
-                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
-                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
-                                            commit |-> commit, round |-> round, held |-> held]]
+                      LET outgoing == [s \in to2 |->
+                                        IF state.next[s] <= snapshot.from
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> state.term,
+                                              round |-> round, snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> state.term,
+                                              previous |-> state.next[s] - 1,
+                                              previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                              entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                              commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_16 \in DOMAIN all_15 |->
-                                     [message |-> all_15[s_16], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s_16),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_16)),
-                                                        IF all_15[s_16].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_16))]])
+                                      yourDisk |-> DiskOf(state.configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -2623,21 +2306,21 @@ ReadFor(machine, index, request) ==
                 upTo = [s \in DOMAIN next |->
                          BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)]) {
             \* Macro Send(...)
-            with (all_17 = [s \in DOMAIN next |->
-                             IF next[s] <= snapshot.from
-                             THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                   snapshot |-> Behind(snapshot, all, snapshot.index)]
-                             ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
-                                   previousTerm |-> TermAt(snapshot, all, next[s] - 1),
-                                   entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
-                                   round |-> round, held |-> held]]) {
+            with (outgoing = [s \in DOMAIN next |->
+                               IF next[s] <= snapshot.from
+                               THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                     snapshot |-> Behind(snapshot, all, snapshot.index)]
+                               ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
+                                     previousTerm |-> TermAt(snapshot, all, next[s] - 1),
+                                     entries |-> Entries(snapshot, all, next[s], upTo[s]), commit |-> commit,
+                                     round |-> round, held |-> held]]) {
               \* Write send via Post
-              with (value = [s_18 \in DOMAIN all_17 |->
-                              [message |-> all_17[s_18], disk |-> identity.disk,
+              with (value = [peer \in DOMAIN outgoing |->
+                              [message |-> outgoing[peer], disk |-> identity.disk,
                                cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                               yourDisk |-> DiskOf(configuration, s_18),
-                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s_18)),
-                                                 IF all_17[s_18].term = 0 THEN 0 ELSE Reached(match, s_18))]];
+                               yourDisk |-> DiskOf(configuration, peer),
+                               yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                 IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
                     lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                 network := [to \in Servers |->
                              [from \in Servers |->
@@ -2662,15 +2345,15 @@ ReadFor(machine, index, request) ==
           with (regular \in Beats) {
             if (regular) {
               \* Macro Send(...)
-              with (all = [s \in DOMAIN configuration.members \ {self} |->
-                            [kind |-> Hello, from |-> self, term |-> 0]]) {
+              with (outgoing = [s \in DOMAIN configuration.members \ {self} |->
+                                 [kind |-> Hello, from |-> self, term |-> 0]]) {
                 \* Write send via Post
-                with (value = [s \in DOMAIN all |->
-                                [message |-> all[s], disk |-> identity.disk,
+                with (value = [peer \in DOMAIN outgoing |->
+                                [message |-> outgoing[peer], disk |-> identity.disk,
                                  cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                                 yourDisk |-> DiskOf(configuration, s),
-                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                   IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                                 yourDisk |-> DiskOf(configuration, peer),
+                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                   IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
                       lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                   network := [to \in Servers |->
                                [from \in Servers |->
@@ -2719,23 +2402,23 @@ ReadFor(machine, index, request) ==
                             upTo = [s \in DOMAIN next |->
                                      BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
                         \* Macro Send(...)
-                        with (all_19 = [s \in DOMAIN next |->
-                                         IF next[s] <= snapshot.from
-                                         THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                               snapshot |-> Behind(snapshot, all2, snapshot.index)]
-                                         ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
-                                               previous |-> next[s] - 1,
-                                               previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
-                                               entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
-                                               round |-> round, held |-> held]]) {
+                        with (outgoing = [s \in DOMAIN next |->
+                                           IF next[s] <= snapshot.from
+                                           THEN [kind |-> InstallSnapshot, from |-> self, term |-> term,
+                                                 round |-> round, snapshot |-> Behind(snapshot, all2, snapshot.index)]
+                                           ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                                 previous |-> next[s] - 1,
+                                                 previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
+                                                 entries |-> Entries(snapshot, all2, next[s], upTo[s]),
+                                                 commit |-> commit, round |-> round, held |-> held]]) {
                           \* Write send via Post
-                          with (value = [s_20 \in DOMAIN all_19 |->
-                                          [message |-> all_19[s_20], disk |-> identity.disk,
+                          with (value = [peer \in DOMAIN outgoing |->
+                                          [message |-> outgoing[peer], disk |-> identity.disk,
                                            cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                                           yourDisk |-> DiskOf(configuration, s_20),
-                                           yourIndex |-> Max(Reached(held, DiskOf(configuration, s_20)),
-                                                             IF all_19[s_20].term = 0 THEN 0
-                                                             ELSE Reached(match, s_20))]];
+                                           yourDisk |-> DiskOf(configuration, peer),
+                                           yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                             IF outgoing[peer].term = 0 THEN 0
+                                                             ELSE Reached(match, peer))]];
                                 lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                             network := [to \in Servers |->
                                          [from \in Servers |->
@@ -2759,14 +2442,14 @@ ReadFor(machine, index, request) ==
                 with (forwarded = SelectSeq(batch, IsForwarded); redirected = SelectSeq(batch, IsRedirected)) {
                   if (forwarded # <<>> /\ leader # Nobody) {
                     \* Macro Send(...)
-                    with (all2 = leader :> [kind |-> Forward, from |-> self, term |-> term, batch |-> forwarded]) {
+                    with (outgoing = leader :> [kind |-> Forward, from |-> self, term |-> term, batch |-> forwarded]) {
                       \* Write send via Post
-                      with (value = [s \in DOMAIN all2 |->
-                                      [message |-> all2[s], disk |-> identity.disk,
+                      with (value = [peer \in DOMAIN outgoing |->
+                                      [message |-> outgoing[peer], disk |-> identity.disk,
                                        cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                                       yourDisk |-> DiskOf(configuration, s),
-                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                         IF all2[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                                       yourDisk |-> DiskOf(configuration, peer),
+                                       yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                         IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
                             lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                         network := [to \in Servers |->
                                      [from \in Servers |->
@@ -2847,59 +2530,55 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send(state, done) ==
-                      LET all == [s \in {done[i].origin : i \in 1..Len(done)} \cap DOMAIN state.next |->
-                                   [kind |-> Committed, from |-> self, term |-> term, index |-> commit,
-                                    requests |-> <<>>]]
+                      LET outgoing == [s \in {done[i].origin : i \in 1..Len(done)} \cap DOMAIN state.next |->
+                                        [kind |-> Committed, from |-> self, term |-> term, index |-> commit,
+                                         requests |-> <<>>]]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
                                                   ELSE state.settled.cluster,
-                                      yourDisk |-> DiskOf(configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send2(state, before) ==
-                      LET all == [s \in DOMAIN before.members
-                                        \ (DOMAIN state.settled.members \cup DOMAIN configuration.members
-                                           \cup {self}) |->
-                                   [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]]
+                      LET outgoing == [s \in DOMAIN before.members
+                                             \ (DOMAIN state.settled.members \cup DOMAIN configuration.members
+                                                \cup {self}) |->
+                                        [kind |-> Standing, from |-> self, term |-> 0, configuration |-> state.settled]]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
                                                   ELSE state.settled.cluster,
-                                      yourDisk |-> DiskOf(configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send3(state, all, upTo) ==
-                      LET all_21 == [s \in DOMAIN state.next |->
-                                      IF state.next[s] <= snapshot.from
-                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
-                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
-                                            previous |-> state.next[s] - 1,
-                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
-                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
-                                            commit |-> commit, round |-> round, held |-> held]]
+                      LET outgoing == [s \in DOMAIN state.next |->
+                                        IF state.next[s] <= snapshot.from
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                              snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                              previous |-> state.next[s] - 1,
+                                              previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                              entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                              commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_22 \in DOMAIN all_21 |->
-                                     [message |-> all_21[s_22], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
                                                   ELSE state.settled.cluster,
-                                      yourDisk |-> DiskOf(configuration, s_22),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s_22)),
-                                                        IF all_21[s_22].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_22))]])
+                                      yourDisk |-> DiskOf(configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -2916,21 +2595,19 @@ ReadFor(machine, index, request) ==
                                        ELSE Max(state.next[s], upTo[s] + 1)]]
                           : state2 \in afterSend3}
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send4(state) ==
-                      LET all == Best(state.match, configuration.voters)
-                                 :> [kind |-> TimeoutNow, from |-> self, term |-> term]
+                      LET outgoing == Best(state.match, configuration.voters)
+                                      :> [kind |-> TimeoutNow, from |-> self, term |-> term]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF state.role = Leader THEN configuration.cluster
                                                   ELSE state.settled.cluster,
-                                      yourDisk |-> DiskOf(configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
                     \* it has already sent.
@@ -3035,16 +2712,16 @@ ReadFor(machine, index, request) ==
               };
             } else {
               \* Macro Send(...)
-              with (all = read.origin
-                          :> [kind |-> Committed, from |-> self, term |-> term, index |-> read.from,
-                              requests |-> read.requests]) {
+              with (outgoing = read.origin
+                               :> [kind |-> Committed, from |-> self, term |-> term, index |-> read.from,
+                                   requests |-> read.requests]) {
                 \* Write send via Post
-                with (value = [s \in DOMAIN all |->
-                                [message |-> all[s], disk |-> identity.disk,
+                with (value = [peer \in DOMAIN outgoing |->
+                                [message |-> outgoing[peer], disk |-> identity.disk,
                                  cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                                 yourDisk |-> DiskOf(configuration, s),
-                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                   IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                                 yourDisk |-> DiskOf(configuration, peer),
+                                 yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                   IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
                       lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                   network := [to \in Servers |->
                                [from \in Servers |->
@@ -3095,15 +2772,16 @@ ReadFor(machine, index, request) ==
                     \* and an index that this disk has held. That index is committed, or was acknowledged in the
                     \* message's term. A greeting and its response have no term.
                     Send(state) ==
-                      LET all == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]
+                      LET outgoing == state.heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(state.configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro OfferLeadership: Tells the target of a leadership transfer to start an election, once its
                     \* log is complete.
@@ -3116,29 +2794,26 @@ ReadFor(machine, index, request) ==
                     \* check, so that `to` catches up.
                     HandOver(state, to2) == OfferLeadership([state EXCEPT !.heir = to2])
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send2(state, to2, all, upTo) ==
-                      LET all_23 == [s \in to2 |->
-                                      IF state.next[s] <= snapshot.from
-                                      THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
-                                            snapshot |-> Behind(snapshot, all, snapshot.index)]
-                                      ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
-                                            previous |-> state.next[s] - 1,
-                                            previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
-                                            entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
-                                            commit |-> commit, round |-> round, held |-> held]]
+                      LET outgoing == [s \in to2 |->
+                                        IF state.next[s] <= snapshot.from
+                                        THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                              snapshot |-> Behind(snapshot, all, snapshot.index)]
+                                        ELSE [kind |-> AppendEntries, from |-> self, term |-> term,
+                                              previous |-> state.next[s] - 1,
+                                              previousTerm |-> TermAt(snapshot, all, state.next[s] - 1),
+                                              entries |-> Entries(snapshot, all, state.next[s], upTo[s]),
+                                              commit |-> commit, round |-> round, held |-> held]]
                       IN WritePost(state,
-                                   [s_24 \in DOMAIN all_23 |->
-                                     [message |-> all_23[s_24], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s_24),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s_24)),
-                                                        IF all_23[s_24].term = 0 THEN 0
-                                                        ELSE Reached(state.match, s_24))]])
+                                      yourDisk |-> DiskOf(state.configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                     \* Macro Replicate: Sends each server in `to` as many entries as its window allows. With no entries
                     \* to send, the message is a heartbeat. A server that needs compacted entries gets the snapshot
@@ -3205,20 +2880,18 @@ ReadFor(machine, index, request) ==
                            ELSE {state}
                          ELSE {state}
 
-                    \* Macro Send: Sends each server its message, in an envelope with the identities of this server's
-                    \* cluster and disk. The envelope also says what this server knows about the recipient: its disk,
-                    \* and an index that this disk has held. That index is committed, or was acknowledged in the
-                    \* message's term. A greeting and its response have no term.
+                    \* Macro Send(...)
                     Send3(state, order) ==
-                      LET all == leader :> [kind |-> Propose, from |-> self, term |-> term, order |-> order]
+                      LET outgoing == leader :> [kind |-> Propose, from |-> self, term |-> term, order |-> order]
                       IN WritePost(state,
-                                   [s \in DOMAIN all |->
-                                     [message |-> all[s], disk |-> identity.disk,
+                                   [peer \in DOMAIN outgoing |->
+                                     [message |-> outgoing[peer], disk |-> identity.disk,
                                       cluster |-> IF role = Leader THEN state.configuration.cluster
                                                   ELSE settled.cluster,
-                                      yourDisk |-> DiskOf(state.configuration, s),
-                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, s)),
-                                                        IF all[s].term = 0 THEN 0 ELSE Reached(state.match, s))]])
+                                      yourDisk |-> DiskOf(state.configuration, peer),
+                                      yourIndex |-> Max(Reached(held, DiskOf(state.configuration, peer)),
+                                                        IF outgoing[peer].term = 0 THEN 0
+                                                        ELSE Reached(state.match, peer))]])
 
                 IN LET old == [changes |-> changes, heir |-> heir, handing |-> handing, network |-> network,
                                fresh |-> fresh, configuration |-> configuration, next |-> next, match |-> match,
@@ -3251,14 +2924,14 @@ ReadFor(machine, index, request) ==
           if (match[heir] = Last(snapshot, log \o fresh)) {
             handing := TRUE;
             \* Macro Send(...)
-            with (all = heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]) {
+            with (outgoing = heir :> [kind |-> TimeoutNow, from |-> self, term |-> term]) {
               \* Write send via Post
-              with (value = [s \in DOMAIN all |->
-                              [message |-> all[s], disk |-> identity.disk,
+              with (value = [peer \in DOMAIN outgoing |->
+                              [message |-> outgoing[peer], disk |-> identity.disk,
                                cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
-                               yourDisk |-> DiskOf(configuration, s),
-                               yourIndex |-> Max(Reached(held, DiskOf(configuration, s)),
-                                                 IF all[s].term = 0 THEN 0 ELSE Reached(match, s))]];
+                               yourDisk |-> DiskOf(configuration, peer),
+                               yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                 IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
                     lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
                 network := [to \in Servers |->
                              [from \in Servers |->

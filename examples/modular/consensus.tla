@@ -246,8 +246,9 @@ ByQuorum(lengths) ==
         either {
           \* Read inbox[self] via Inbox
           with (m \in network[self]) {
-            \* Macro Join(m.term)
-            \* Write send via Post
+            \* The statements below merge these branches:
+            \* if: Macro Join(m.term)
+            \* if: if: Write send via Post
             with (term2 = m.term;
                   value = [s \in {m.from} |->
                             [kind |-> "promise", from |-> self, term |-> term2, origin |-> origin, log |-> log]];

@@ -549,16 +549,20 @@ mod model {
                 if *m.term() > self.state.term {
                     self.join(section, *m.term())?;
                     if let Message::Elect { from, .. } = &m {
-                        let value = rt::function(
-                            &rt::Set::<i64>::from([*from]),
-                            |s| Ok(Message::Promise {
-                                from: self.id,
-                                term: self.state.term,
-                                origin: self.state.origin,
-                                log: self.state.log.clone(),
-                            }),
-                        )?;
-                        self.send.write(section, &(), value)?;
+                        self.send
+                            .write(
+                                section,
+                                &(),
+                                rt::single(
+                                    from,
+                                    &Message::Promise {
+                                        from: self.id,
+                                        term: self.state.term,
+                                        origin: self.state.origin,
+                                        log: self.state.log.clone(),
+                                    },
+                                ),
+                            )?;
                     }
                 }
                 if *m.term() == self.state.term {
@@ -670,9 +674,7 @@ mod model {
                 let election = self.election.read(section, &())?;
                 section.wait_for(election)?;
                 self.election.write(section, &(), true)?;
-                // Join(NextTerm(term, self))
-                self.state.term = self.constants.next_term(self.state.term, self.id)?;
-                self.state.promised = rt::Set::<i64>::new();
+                self.join(section, self.constants.next_term(self.state.term, self.id)?)?;
                 self.state.promised = rt::Set::<i64>::from([self.id]);
                 let value = rt::function(
                     &rt::difference(
@@ -702,14 +704,14 @@ mod model {
                 if self.constants.owner(self.state.term)? == self.id {
                     self.add(section, &command)?;
                 } else {
-                    let value = rt::function(
-                        &rt::Set::<i64>::from([self.constants.owner(self.state.term)?]),
-                        |s| Ok(Message::Ask {
+                    let value = rt::single(
+                        &self.constants.owner(self.state.term)?,
+                        &Message::Ask {
                             from: self.id,
                             term: self.state.term,
                             command: command.clone(),
-                        }),
-                    )?;
+                        },
+                    );
                     self.send.write(section, &(), value)?;
                 }
                 Ok(Label::Serve)
@@ -818,20 +820,24 @@ mod model {
                             self.constants.min(m_decided, rt::len(&self.state.log)),
                         );
                 }
-                let value = rt::function(
-                    &rt::Set::<i64>::from([m_from]),
-                    |s| Ok(Message::Held {
-                        from: self.id,
-                        term: self.state.term,
-                        again,
-                        length: if self.state.origin == self.state.term {
-                            rt::len(&self.state.log)
-                        } else {
-                            0
-                        },
-                    }),
-                )?;
-                self.send.write(section, &(), value)?;
+                self.send
+                    .write(
+                        section,
+                        &(),
+                        rt::single(
+                            &m_from,
+                            &Message::Held {
+                                from: self.id,
+                                term: self.state.term,
+                                again,
+                                length: if self.state.origin == self.state.term {
+                                    rt::len(&self.state.log)
+                                } else {
+                                    0
+                                },
+                            },
+                        ),
+                    )?;
                 Ok(())
             }
 

@@ -27,103 +27,242 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x55ee_5d03_3e06_a171);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xbb41_8790_2ba7_e7be);
+    pub use self::opaque_types::*;
+    mod opaque_types {
+        use ::mpcal_runtime::generated as rt;
+
+        /// An element of `Blob`, which holds `Bytes`, store.tla:23
+        pub type Blob = rt::Opaque<rt::Bytes, BlobSet>;
+
+        /// The marker type of the set `Blob`.
+        #[derive(Clone, Copy, Debug)]
+        pub enum BlobSet {}
+
+        impl rt::OpaqueSet<rt::Bytes> for BlobSet {
+            const NAME: &'static str = "Blob";
+            type Codec = rt::Raw;
+        }
+    }
+
+    /// The reasons for halting.
+    ///
+    /// `Dismissed == "dismissed"`, raftkv.tla:57
+    pub const DISMISSED: rt::Str = rt::Str::literal("dismissed");
 
     /// Actions.
     ///
-    /// `Put == "put"`, store.tla:38
+    /// `Put == "put"`, store.tla:63
     pub const PUT: rt::Str = rt::Str::literal("put");
 
-    /// `Get == "get"`, store.tla:40
+    /// `Get == "get"`, store.tla:65
     pub const GET: rt::Str = rt::Str::literal("get");
 
-    /// `Delete == "delete"`, store.tla:39
+    /// `Delete == "delete"`, store.tla:64
     pub const DELETE: rt::Str = rt::Str::literal("delete");
 
-    /// The clients' workload for model checking. `Asking` is a set of command kinds; `Swap` is a compare-and-swap.
+    /// The commands of one kind. `Swap` is a compare-and-swap, and the other kinds are named after their main action.
     ///
-    /// `Swap == "swap"`, raftkv.tla:56
+    /// `Swap == "swap"`, store.tla:514
     pub const SWAP: rt::Str = rt::Str::literal("swap");
 
-    /// `Grant == "grant"`, store.tla:41
+    /// `Nest == "nest"`, store.tla:66
+    pub const NEST: rt::Str = rt::Str::literal("nest");
+
+    /// `Grant == "grant"`, store.tla:68
     pub const GRANT: rt::Str = rt::Str::literal("grant");
 
-    /// `Compact == "compact"`, store.tla:45
+    /// `Compact == "compact"`, store.tla:72
     pub const COMPACT: rt::Str = rt::Str::literal("compact");
 
-    /// `Nobody == 0`, store.tla:26
+    /// `Configure == "configure"`, store.tla:75
+    pub const CONFIGURE: rt::Str = rt::Str::literal("configure");
+
+    /// The entry of `meta` whose presence stops all commands that need space.
+    ///
+    /// `NoSpaceAlarm == "alarm/nospace"`, store.tla:92
+    pub const NO_SPACE_ALARM: rt::Str = rt::Str::literal("alarm/nospace");
+
+    /// `Nobody == 0`, store.tla:40
     pub const NOBODY: i64 = 0;
+
+    /// `OtherCluster == "other-cluster"`, raftkv.tla:60
+    pub const OTHER_CLUSTER: rt::Str = rt::Str::literal("other-cluster");
+
+    /// `OtherDisk == "other-disk"`, raftkv.tla:58
+    pub const OTHER_DISK: rt::Str = rt::Str::literal("other-disk");
+
+    /// `OldCopy == "old-copy"`, raftkv.tla:59
+    pub const OLD_COPY: rt::Str = rt::Str::literal("old-copy");
+
+    /// `Promote == "promote"`, raftkv.tla:66
+    pub const PROMOTE: rt::Str = rt::Str::literal("promote");
+
+    /// `MoveLeader == "move-leader"`, raftkv.tla:69
+    pub const MOVE_LEADER: rt::Str = rt::Str::literal("move-leader");
+
+    /// The operations that an operator can request. A server that is added with `AddVoter` is a learner until it has caught
+    /// up. `Describe` changes a member's details, such as its address.
+    ///
+    /// `AddVoter == "add-voter"`, raftkv.tla:64
+    pub const ADD_VOTER: rt::Str = rt::Str::literal("add-voter");
+
+    /// `AddLearner == "add-learner"`, raftkv.tla:65
+    pub const ADD_LEARNER: rt::Str = rt::Str::literal("add-learner");
+
+    /// `Remove == "remove"`, raftkv.tla:67
+    pub const REMOVE: rt::Str = rt::Str::literal("remove");
+
+    /// `Describe == "describe"`, raftkv.tla:68
+    pub const DESCRIBE: rt::Str = rt::Str::literal("describe");
+
+    /// A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
+    /// first.
+    ///
+    /// `SmallContent == 1024`, store.tla:266
+    pub const SMALL_CONTENT: i64 = 1024;
+
+    /// The limits on the number and the size of the revisions in `discarded`.
+    ///
+    /// `MaxDiscarded == 4096`, store.tla:281
+    pub const MAX_DISCARDED: i64 = 4096;
+
+    /// `MaxDiscardedSize == 8388608`, store.tla:282
+    pub const MAX_DISCARDED_SIZE: i64 = 8388608;
+
+    /// `MaxBulk == 16777216`, store.tla:420
+    pub const MAX_BULK: i64 = 16777216;
+
+    /// `Grace == 256`, store.tla:421
+    pub const GRACE: i64 = 256;
+
+    /// An outcome is large above `SmallOutcome` bytes. Large outcomes lose their results once they exceed `MaxBulk` bytes
+    /// together, but not during the next `Grace` log entries, within which the server sends its first reply.
+    ///
+    /// `SmallOutcome == 1024`, store.tla:419
+    pub const SMALL_OUTCOME: i64 = 1024;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug)]
     pub struct Constants {
-        /// The restriction of a function to the keys in a half-open range. It is a constant because TLA+ has no order on
-        /// strings.
+        /// The byte strings, which serve as keys and values.
         ///
-        /// `Between`, store.tla:20
+        /// `Blob`, store.tla:23
+        pub blob: rt::Set<Blob>,
+        /// A placeholder that no client can write, and that precedes all other byte strings. It is the value of an absent key,
+        /// and the end of a range without an upper bound.
+        ///
+        /// `NoBlob`, store.tla:27
+        pub no_blob: Blob,
+        /// The restriction of a function to the keys in a half-open range. It is a constant because TLA+ has no order on
+        /// model values.
+        ///
+        /// `Between`, store.tla:31
         pub between: fn(
-            &rt::Function<rt::Str, Content>,
-            &rt::Str,
-            &rt::Str,
-        ) -> rt::Eval<rt::Function<rt::Str, Content>>,
-        /// `History`, store.tla:21
+            &rt::Function<Blob, Content>,
+            &Blob,
+            &Blob,
+        ) -> rt::Eval<rt::Function<Blob, Content>>,
+        /// The sum of the sizes of some contents. It is a constant because TLA+ can only add them up by deep recursion.
+        ///
+        /// `TotalSize`, store.tla:34
+        pub total_size: fn(&rt::Function<Blob, Content>) -> rt::Eval<i64>,
+        /// `History`, store.tla:35
         pub history: i64,
-        /// `Sessions`, store.tla:22
+        /// `Sessions`, store.tla:36
         pub sessions: i64,
-        /// `NumServers`, raftkv.tla:22
+        /// `NumServers`, raftkv.tla:26
         pub num_servers: i64,
-        /// `NumClients`, raftkv.tla:23
+        /// `NumClients`, raftkv.tla:27
         pub num_clients: i64,
-        /// `PreVote`, raftkv.tla:24
+        /// `PreVote`, raftkv.tla:28
         pub pre_vote: bool,
-        /// `LeaseReads`, raftkv.tla:25
+        /// `LeaseReads`, raftkv.tla:29
         pub lease_reads: bool,
-        /// `Window`, raftkv.tla:26
+        /// `Window`, raftkv.tla:30
         pub window: i64,
-        /// `Batch`, raftkv.tla:27
+        /// `Batch`, raftkv.tla:31
         pub batch: i64,
-        /// `Keep`, raftkv.tla:28
+        /// `Keep`, raftkv.tla:32
         pub keep: i64,
+        /// The same three limits in bytes. One entry may exceed the first two.
+        ///
+        /// `WindowBytes`, raftkv.tla:34
+        pub window_bytes: i64,
+        /// `BatchBytes`, raftkv.tla:34
+        pub batch_bytes: i64,
+        /// `KeepBytes`, raftkv.tla:34
+        pub keep_bytes: i64,
         /// For model checking only: the clients' workload, the capacity and reliability of channels, and bounds on events.
         /// `Impatience` bounds the number of client timeouts, and `Rounds` the number of commands per client.
         ///
-        /// `Asking`, raftkv.tla:31
+        /// `Asking`, raftkv.tla:37
         pub asking: rt::Set<rt::Str>,
-        /// `Keys`, raftkv.tla:31
-        pub keys: rt::Set<rt::Str>,
-        /// `Values`, raftkv.tla:31
-        pub values: rt::Set<rt::Str>,
-        /// `Rounds`, raftkv.tla:31
+        /// `Keys`, raftkv.tla:37
+        pub keys: rt::Set<Blob>,
+        /// `Values`, raftkv.tla:37
+        pub values: rt::Set<Blob>,
+        /// `Rounds`, raftkv.tla:37
         pub rounds: i64,
-        /// `Capacity`, raftkv.tla:31
+        /// `Capacity`, raftkv.tla:37
         pub capacity: i64,
-        /// `Lossy`, raftkv.tla:31
+        /// `Lossy`, raftkv.tla:37
         pub lossy: bool,
-        /// `Timeouts`, raftkv.tla:31
+        /// `Timeouts`, raftkv.tla:37
         pub timeouts: i64,
-        /// `Heartbeats`, raftkv.tla:31
+        /// `Heartbeats`, raftkv.tla:37
         pub heartbeats: i64,
-        /// `Impatience`, raftkv.tla:31
+        /// `Impatience`, raftkv.tla:37
         pub impatience: i64,
-        /// `Crashes`, raftkv.tla:31
+        /// `Crashes`, raftkv.tla:37
         pub crashes: i64,
-        /// `Changes`, raftkv.tla:31
+        /// `Changes`, raftkv.tla:37
         pub changes: i64,
-        /// `Transfers`, raftkv.tla:31
+        /// `Transfers`, raftkv.tla:37
         pub transfers: i64,
+        /// For model checking only. `Checks` bounds the leaders' quorum checks, and `Losses` the losses of a disk, which is
+        /// empty afterwards if `Wipes` and otherwise an old copy. The first `Founders` servers are the initial members, and
+        /// know each other's disks if `Founded`. Followers forward requests if `Forwarding`. `Operations` is the set of
+        /// operations that an operator may request, and `Beats` the set of values that the mapping macro `Beat` yields.
+        ///
+        /// `Checks`, raftkv.tla:42
+        pub checks: i64,
+        /// `Losses`, raftkv.tla:42
+        pub losses: i64,
+        /// `Wipes`, raftkv.tla:42
+        pub wipes: bool,
+        /// `Founders`, raftkv.tla:42
+        pub founders: i64,
+        /// `Founded`, raftkv.tla:42
+        pub founded: bool,
+        /// `Forwarding`, raftkv.tla:42
+        pub forwarding: bool,
+        /// `Operations`, raftkv.tla:42
+        pub operations: rt::Set<rt::Str>,
+        /// `Beats`, raftkv.tla:42
+        pub beats: rt::Set<bool>,
     }
 
     impl Constants {
         /// Returns the constants from the model's TLC configuration.
         pub fn checked(
             between: fn(
-                &rt::Function<rt::Str, Content>,
-                &rt::Str,
-                &rt::Str,
-            ) -> rt::Eval<rt::Function<rt::Str, Content>>,
+                &rt::Function<Blob, Content>,
+                &Blob,
+                &Blob,
+            ) -> rt::Eval<rt::Function<Blob, Content>>,
+            total_size: fn(&rt::Function<Blob, Content>) -> rt::Eval<i64>,
         ) -> Self {
             Self {
+                blob: rt::Set::from([
+                    Blob::sample("none"),
+                    Blob::sample("k"),
+                    Blob::sample("l"),
+                    Blob::sample("v"),
+                ]),
+                no_blob: Blob::sample("none"),
                 between,
+                total_size,
                 history: 9,
                 sessions: 9,
                 num_servers: 3,
@@ -133,12 +272,15 @@ mod model {
                 window: 2,
                 batch: 2,
                 keep: 99,
+                window_bytes: 99,
+                batch_bytes: 99,
+                keep_bytes: 99,
                 asking: rt::Set::from([
                     rt::Str::literal("put"),
                     rt::Str::literal("get"),
                 ]),
-                keys: rt::Set::from([rt::Str::literal("k")]),
-                values: rt::Set::from([rt::Str::literal("v")]),
+                keys: rt::Set::from([Blob::sample("k")]),
+                values: rt::Set::from([Blob::sample("v")]),
                 rounds: 1,
                 capacity: 1,
                 lossy: false,
@@ -148,25 +290,39 @@ mod model {
                 crashes: 1,
                 changes: 0,
                 transfers: 0,
+                checks: 0,
+                losses: 0,
+                wipes: true,
+                founders: 3,
+                founded: true,
+                forwarding: false,
+                operations: rt::Set::from([rt::Str::literal("remove")]),
+                beats: rt::Set::from([false]),
             }
         }
 
         /// Checks every `ASSUME` of the model, and returns an error for the first that does not hold.
         pub fn check(&self) -> rt::Eval<()> {
             rt::assume(
-                self.num_servers > 1 && self.num_clients >= 0 && self.window > 0
+                self.num_servers > 0 && self.num_clients >= 0 && self.window > 0
                     && self.batch > 0 && self.keep >= 0 && self.sessions >= self.batch,
-                "ASSUME NumServers > 1 /\\ NumClients >= 0 /\\ Window > 0 /\\ Batch > 0 /\\ Keep >= 0 /\\ Sessions >= Batch (raftkv.tla:33:8)",
+                "ASSUME NumServers > 0 /\\ NumClients >= 0 /\\ Window > 0 /\\ Batch > 0 /\\ Keep >= 0 /\\ Sessions >= Batch (raftkv.tla:44:8)",
+            )?;
+            rt::assume(
+                self.window_bytes > 0 && self.batch_bytes > 0 && self.keep_bytes >= 0,
+                "ASSUME WindowBytes > 0 /\\ BatchBytes > 0 /\\ KeepBytes >= 0 (raftkv.tla:45:8)",
             )
         }
 
         /// Creates the constants from those that production uses. The others are for the model checker only.
         pub fn for_production(
+            no_blob: Blob,
             between: fn(
-                &rt::Function<rt::Str, Content>,
-                &rt::Str,
-                &rt::Str,
-            ) -> rt::Eval<rt::Function<rt::Str, Content>>,
+                &rt::Function<Blob, Content>,
+                &Blob,
+                &Blob,
+            ) -> rt::Eval<rt::Function<Blob, Content>>,
+            total_size: fn(&rt::Function<Blob, Content>) -> rt::Eval<i64>,
             history: i64,
             sessions: i64,
             num_servers: i64,
@@ -176,9 +332,15 @@ mod model {
             window: i64,
             batch: i64,
             keep: i64,
+            window_bytes: i64,
+            batch_bytes: i64,
+            keep_bytes: i64,
+            wipes: bool,
         ) -> Self {
             Self {
+                no_blob,
                 between,
+                total_size,
                 history,
                 sessions,
                 num_servers,
@@ -188,12 +350,22 @@ mod model {
                 window,
                 batch,
                 keep,
+                window_bytes,
+                batch_bytes,
+                keep_bytes,
+                wipes,
+                blob: rt::Set::from([
+                    Blob::sample("none"),
+                    Blob::sample("k"),
+                    Blob::sample("l"),
+                    Blob::sample("v"),
+                ]),
                 asking: rt::Set::from([
                     rt::Str::literal("put"),
                     rt::Str::literal("get"),
                 ]),
-                keys: rt::Set::from([rt::Str::literal("k")]),
-                values: rt::Set::from([rt::Str::literal("v")]),
+                keys: rt::Set::from([Blob::sample("k")]),
+                values: rt::Set::from([Blob::sample("v")]),
                 rounds: 1,
                 capacity: 1,
                 lossy: false,
@@ -203,23 +375,39 @@ mod model {
                 crashes: 1,
                 changes: 0,
                 transfers: 0,
+                checks: 0,
+                losses: 0,
+                founders: 3,
+                founded: true,
+                forwarding: false,
+                operations: rt::Set::from([rt::Str::literal("remove")]),
+                beats: rt::Set::from([false]),
             }
         }
 
         /// Checks the parts of each `ASSUME` that mention no checker-only constant.
         pub fn check_production(&self) -> rt::Eval<()> {
-            rt::assume(self.num_servers > 1, "ASSUME NumServers > 1 (raftkv.tla:33:8)")?;
+            rt::assume(self.num_servers > 0, "ASSUME NumServers > 0 (raftkv.tla:44:8)")?;
             rt::assume(
                 self.num_clients >= 0,
-                "ASSUME NumClients >= 0 (raftkv.tla:33:26)",
+                "ASSUME NumClients >= 0 (raftkv.tla:44:26)",
             )?;
-            rt::assume(self.window > 0, "ASSUME Window > 0 (raftkv.tla:33:45)")?;
-            rt::assume(self.batch > 0, "ASSUME Batch > 0 (raftkv.tla:33:59)")?;
-            rt::assume(self.keep >= 0, "ASSUME Keep >= 0 (raftkv.tla:33:72)")?;
+            rt::assume(self.window > 0, "ASSUME Window > 0 (raftkv.tla:44:45)")?;
+            rt::assume(self.batch > 0, "ASSUME Batch > 0 (raftkv.tla:44:59)")?;
+            rt::assume(self.keep >= 0, "ASSUME Keep >= 0 (raftkv.tla:44:72)")?;
             rt::assume(
                 self.sessions >= self.batch,
-                "ASSUME Sessions >= Batch (raftkv.tla:33:85)",
-            )
+                "ASSUME Sessions >= Batch (raftkv.tla:44:85)",
+            )?;
+            rt::assume(
+                self.window_bytes > 0,
+                "ASSUME WindowBytes > 0 (raftkv.tla:45:8)",
+            )?;
+            rt::assume(
+                self.batch_bytes > 0,
+                "ASSUME BatchBytes > 0 (raftkv.tla:45:27)",
+            )?;
+            rt::assume(self.keep_bytes >= 0, "ASSUME KeepBytes >= 0 (raftkv.tla:45:45)")
         }
 
         /// Returns a fingerprint of the model and of the constants that production uses.
@@ -227,6 +415,7 @@ mod model {
             rt::identity_of(
                 MODEL_HASH,
                 &(
+                    &self.no_blob,
                     &self.history,
                     &self.sessions,
                     &self.num_servers,
@@ -236,16 +425,20 @@ mod model {
                     &self.window,
                     &self.batch,
                     &self.keep,
+                    &self.window_bytes,
+                    &self.batch_bytes,
+                    &self.keep_bytes,
+                    &self.wipes,
                 ),
             )
         }
 
-        /// `Servers == 1..NumServers`, raftkv.tla:35
+        /// `Servers == 1..NumServers`, raftkv.tla:47
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)
         }
 
-        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, raftkv.tla:36
+        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, raftkv.tla:48
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(
                 rt::add(self.num_servers, 1)?,
@@ -253,38 +446,74 @@ mod model {
             )
         }
 
-        /// `Commands == UNION {CommandsOf(kind) : kind \in Asking}`, raftkv.tla:74
+        /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
+        ///
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:220
+        pub fn no_mark(&self) -> Mark {
+            Mark {
+                index: 0,
+                term: 0,
+                commit: 0,
+            }
+        }
+
+        /// An operator's request. It applies only to the configuration with the index `base`, unless that is 0.
+        ///
+        /// `NewOrder`, raftkv.tla:149
+        pub fn new_order(&self, operation: &rt::Str, server: i64) -> Order {
+            Order {
+                operation: operation.clone(),
+                server,
+                details: rt::Str::literal(""),
+                base: 0,
+            }
+        }
+
+        /// A configuration, and the index of the entry that holds it. A member that is not a voter is a learner, which becomes a
+        /// voter by itself if it `promotes`. A member's `disk` is 0 until a leader has reached it. Its `details` are for the
+        /// surrounding program. `retired` holds the disks of removed members.
+        ///
+        /// `NewMember == [disk |-> 0, promotes |-> FALSE, details |-> ""]`, raftkv.tla:120
+        pub fn new_member(&self) -> Member {
+            Member {
+                disk: 0,
+                promotes: false,
+                details: rt::Str::literal(""),
+            }
+        }
+
+        /// The clients' workload for model checking. `Asking` is a set of command kinds.
+        ///
+        /// `Commands == UNION {Workload(kind, Keys, Values) : kind \in Asking}`, raftkv.tla:92
         pub fn commands(&self) -> rt::Eval<rt::Set<Command>> {
             Ok(
                 rt::big_union(
                     &rt::map(
                         &self.asking,
-                        |kind| -> rt::Eval<rt::Set<Command>> { self.commands_of(kind) },
+                        |kind| -> rt::Eval<rt::Set<Command>> {
+                            self.workload(kind, &self.keys, &self.values)
+                        },
                     )?,
                 ),
             )
         }
 
-        /// `CommandsOf`, raftkv.tla:58
-        pub fn commands_of(&self, kind: &rt::Str) -> rt::Eval<rt::Set<Command>> {
+        /// `Workload`, store.tla:516
+        pub fn workload(
+            &self,
+            kind: &rt::Str,
+            keys: &rt::Set<Blob>,
+            values: &rt::Set<Blob>,
+        ) -> rt::Eval<rt::Set<Command>> {
             Ok(
                 if *kind == PUT {
                     rt::map(
-                        &rt::product((&self.keys, &self.values)),
-                        |(key, value)| Ok(
-                            self
-                                .r#do(
-                                    &Action::Put {
-                                        key: key.clone(),
-                                        value: value.clone(),
-                                        lease: 0,
-                                    },
-                                ),
-                        ),
+                        &rt::product((keys, values)),
+                        |(key, value)| Ok(self.r#do(&self.put_of(key, value, 0))),
                     )?
                 } else if *kind == GET {
                     rt::map(
-                        &self.keys,
+                        keys,
                         |key| Ok(
                             self
                                 .r#do(
@@ -297,92 +526,32 @@ mod model {
                     )?
                 } else if *kind == DELETE {
                     rt::map(
-                        &self.keys,
+                        keys,
                         |key| Ok(
                             self
                                 .r#do(
                                     &Action::Delete {
                                         from: key.clone(),
                                         to: key.clone(),
+                                        reports: true,
                                     },
                                 ),
                         ),
                     )?
                 } else if *kind == SWAP {
                     rt::map(
-                        &rt::product((&self.keys, &self.values)),
-                        |(key, value)| Ok(Command {
-                            reads: false,
-                            conditions: rt::Seq::<
-                                Condition,
-                            >::from([
-                                Condition {
-                                    key: key.clone(),
-                                    part: ConditionPart::Value,
-                                    relation: ConditionRelation::Equal,
-                                    value: value.clone(),
-                                    number: 0,
-                                },
-                            ]),
-                            then: rt::Seq::<
-                                Action,
-                            >::from([
-                                Action::Put {
-                                    key: key.clone(),
-                                    value: rt::Str::literal(""),
-                                    lease: 0,
-                                },
-                            ]),
-                            otherwise: rt::Seq::<
-                                Action,
-                            >::from([
-                                Action::Put {
-                                    key: key.clone(),
-                                    value: value.clone(),
-                                    lease: 0,
-                                },
-                            ]),
-                        }),
+                        &rt::product((keys, values)),
+                        |(key, value)| Ok(self.swap_of(key, value)),
+                    )?
+                } else if *kind == NEST {
+                    rt::map(
+                        &rt::product((keys, &rt::booleans())),
+                        |(key, released)| -> rt::Eval<Command> {
+                            self.nest_of(key, *released)
+                        },
                     )?
                 } else if *kind == GRANT {
-                    rt::union(
-                        &rt::Set::<
-                            Command,
-                        >::from([
-                            self.r#do(&Action::Grant { lease: 1, ttl: 1 }),
-                            self.r#do(&Action::Renew { lease: 1 }),
-                            self.r#do(&Action::Revoke { lease: 1 }),
-                            self
-                                .r#do(
-                                    &Action::Expire {
-                                        lease: 1,
-                                        renewals: 0,
-                                    },
-                                ),
-                            Command {
-                                then: rt::Seq::<
-                                    Action,
-                                >::from([
-                                    Action::Revoke { lease: 1 },
-                                    Action::Revoke { lease: 1 },
-                                ]),
-                                ..self.no_command()
-                            },
-                        ]),
-                        &rt::map(
-                            &self.keys,
-                            |key| Ok(
-                                self
-                                    .r#do(
-                                        &Action::Put {
-                                            key: key.clone(),
-                                            value: rt::Str::literal(""),
-                                            lease: 1,
-                                        },
-                                    ),
-                            ),
-                        )?,
-                    )
+                    self.lease_commands(keys)?
                 } else if *kind == COMPACT {
                     rt::map(
                         &rt::range(1, 3)?,
@@ -395,6 +564,8 @@ mod model {
                                 ),
                         ),
                     )?
+                } else if *kind == CONFIGURE {
+                    self.quota_commands(values)?
                 } else {
                     return Err(
                         rt::EvalError("no arm of a CASE is true".to_owned()).into(),
@@ -403,58 +574,315 @@ mod model {
             )
         }
 
-        /// `Do(action) == [NoCommand EXCEPT !.reads = action.op = Get, !.then = <<action>>]`, store.tla:164
+        /// `PutOf`, store.tla:482
+        pub fn put_of(&self, key: &Blob, value: &Blob, lease: i64) -> Action {
+            Action::Put {
+                key: key.clone(),
+                value: value.clone(),
+                lease,
+                size: 1,
+                keeps_value: false,
+                keeps_lease: false,
+                reports: true,
+            }
+        }
+
+        /// `Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]`, store.tla:481
         pub fn r#do(&self, action: &Action) -> Command {
             Command {
                 reads: action.op() == ActionOp::Get,
-                then: rt::Seq::<Action>::from([action.clone()]),
+                ..self.do_all(&rt::Seq::<Action>::from([action.clone()]))
+            }
+        }
+
+        /// `DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]`, store.tla:480
+        pub fn do_all(&self, actions: &rt::Seq<Action>) -> Command {
+            Command {
+                then: actions.clone(),
+                size: 1,
                 ..self.no_command()
             }
         }
 
-        /// The empty command. A command with `reads` set is read-only, and is served without a log entry.
+        /// The empty command.
         ///
-        /// `NoCommand == [reads |-> FALSE, conditions |-> <<>>, then |-> <<>>, otherwise |-> <<>>]`, store.tla:163
+        /// - A command with `reads` set is read-only, and is served without a log entry.
+        /// - `nested` holds the transactions to which `Nest` actions refer. Each may refer only to earlier ones.
+        /// - `guards` lists entries of `meta` with the versions that they must have, whatever the conditions say.
+        /// - `size` is the number of bytes that the command takes, approximately.
+        /// - `released` marks a log entry that an earlier release wrote. Its effect must equal the conversion of the effect that
+        /// it had in that release, because servers migrate snapshots of different positions in the log.
+        ///
+        /// `NoCommand`, store.tla:370
         pub fn no_command(&self) -> Command {
             Command {
                 reads: false,
                 conditions: rt::Seq::<Condition>::new(),
                 then: rt::Seq::<Action>::new(),
                 otherwise: rt::Seq::<Action>::new(),
+                nested: rt::Seq::<Transaction>::new(),
+                guards: rt::Seq::<Guard>::new(),
+                size: 0,
+                released: false,
             }
         }
 
-        /// The outcome of a command: `met` if its conditions held, `possible` if its actions could be applied, the resulting
-        /// revision, and for each action the previous contents of its keys.
+        /// `SwapOf`, store.tla:486
+        pub fn swap_of(&self, key: &Blob, value: &Blob) -> Command {
+            Command {
+                conditions: rt::Seq::<
+                    Condition,
+                >::from([
+                    Condition {
+                        from: key.clone(),
+                        to: key.clone(),
+                        part: ConditionPart::Value,
+                        relation: ConditionRelation::Equal,
+                        value: value.clone(),
+                        number: 0,
+                    },
+                ]),
+                otherwise: rt::Seq::<Action>::from([self.put_of(key, value, 0)]),
+                ..self.do_all(&rt::Seq::<Action>::from([self.put_of(key, key, 0)]))
+            }
+        }
+
+        /// A command that changes `key` twice, the first time in a nested transaction.
         ///
-        /// `NoOutcome == [met |-> FALSE, possible |-> FALSE, revision |-> 0, results |-> <<>>]`, store.tla:170
+        /// `NestOf`, store.tla:493
+        pub fn nest_of(&self, key: &Blob, released: bool) -> rt::Eval<Command> {
+            Ok(Command {
+                released,
+                nested: rt::Seq::<
+                    Transaction,
+                >::from([
+                    Transaction {
+                        conditions: rt::Seq::<
+                            Condition,
+                        >::from([
+                            Condition {
+                                from: key.clone(),
+                                to: self.no_blob.clone(),
+                                part: ConditionPart::Lease,
+                                relation: ConditionRelation::Equal,
+                                value: self.no_blob.clone(),
+                                number: 0,
+                            },
+                        ]),
+                        then: rt::Seq::<
+                            Action,
+                        >::from([
+                            Action::Delete {
+                                from: key.clone(),
+                                to: self.no_blob.clone(),
+                                reports: false,
+                            },
+                        ]),
+                        otherwise: rt::Seq::<
+                            Action,
+                        >::from([
+                            {
+                                let mut changed_2 = self.put_of(key, key, 0);
+                                *changed_2.keeps_value_mut()? = true;
+                                *changed_2.keeps_lease_mut()? = true;
+                                changed_2
+                            },
+                        ]),
+                    },
+                ]),
+                ..self
+                    .do_all(
+                        &rt::Seq::<
+                            Action,
+                        >::from([
+                            Action::Nest { index: 1 },
+                            Action::Require { revision: 2 },
+                            self.put_of(key, key, 0),
+                        ]),
+                    )
+            })
+        }
+
+        /// `LeaseCommands`, store.tla:501
+        pub fn lease_commands(
+            &self,
+            keys: &rt::Set<Blob>,
+        ) -> rt::Eval<rt::Set<Command>> {
+            Ok(
+                rt::union(
+                    &rt::Set::<
+                        Command,
+                    >::from([
+                        self.r#do(&Action::Grant { lease: 1, ttl: 1 }),
+                        self.r#do(&Action::Renew { lease: 1 }),
+                        self.r#do(&Action::Revoke { lease: 1 }),
+                        self
+                            .r#do(
+                                &Action::Expire {
+                                    lease: 1,
+                                    renewals: 0,
+                                    grant: 1,
+                                },
+                            ),
+                        self
+                            .do_all(
+                                &rt::Seq::<
+                                    Action,
+                                >::from([
+                                    Action::Revoke { lease: 1 },
+                                    Action::Revoke { lease: 1 },
+                                ]),
+                            ),
+                    ]),
+                    &rt::map(keys, |key| Ok(self.r#do(&self.put_of(key, key, 1))))?,
+                ),
+            )
+        }
+
+        /// `QuotaCommands`, store.tla:507
+        pub fn quota_commands(
+            &self,
+            values: &rt::Set<Blob>,
+        ) -> rt::Eval<rt::Set<Command>> {
+            Ok(
+                rt::union(
+                    &rt::Set::<
+                        Command,
+                    >::from([
+                        self
+                            .r#do(
+                                &Action::Configure {
+                                    history: self.unchecked()?,
+                                    quota: 2,
+                                },
+                            ),
+                        Command {
+                            guards: rt::Seq::<
+                                Guard,
+                            >::from([
+                                Guard {
+                                    name: NO_SPACE_ALARM.clone(),
+                                    version: 1,
+                                },
+                            ]),
+                            ..self.do_all(&rt::Seq::<Action>::new())
+                        },
+                        self
+                            .r#do(
+                                &Action::DeleteMeta {
+                                    name: NO_SPACE_ALARM.clone(),
+                                    version: self.unchecked()?,
+                                },
+                            ),
+                    ]),
+                    &rt::map(
+                        values,
+                        |value| Ok(
+                            self
+                                .r#do(
+                                    &Action::SetMeta {
+                                        name: NO_SPACE_ALARM.clone(),
+                                        version: 0,
+                                        value: value.clone(),
+                                    },
+                                ),
+                        ),
+                    )?,
+                ),
+            )
+        }
+
+        /// The value of a limit that is not enforced, and of an expected version or grant that is not checked.
+        ///
+        /// `Unchecked == -1`, store.tla:43
+        pub fn unchecked(&self) -> rt::Eval<i64> {
+            rt::negate(1)
+        }
+
+        /// The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
+        /// why it was not applied, the resulting revision, the result of each action, and the size of the results.
+        ///
+        /// `NoOutcome`, store.tla:376
         pub fn no_outcome(&self) -> Outcome {
             Outcome {
                 met: false,
-                possible: false,
+                nested: rt::Seq::<bool>::new(),
+                failure: Failure::Refused,
                 revision: 0,
-                results: rt::Seq::<rt::Function<rt::Str, Content>>::new(),
+                results: rt::Seq::<ActionResult>::new(),
+                size: 0,
             }
         }
 
-        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, raftkv.tla:91
-        pub fn last_term(
+        /// `NoneReached == [x \in {} |-> 0]`, raftkv.tla:99
+        pub fn none_reached(&self) -> rt::Eval<rt::Function<i64, i64>> {
+            rt::function(&rt::Set::<i64>::new(), |x_2| Ok(0))
+        }
+
+        /// The identity of a disk, the server that owns it, and the identity that this server gives to a cluster without one.
+        ///
+        /// `NoIdentity == [server |-> Nobody, disk |-> 0, cluster |-> 0]`, raftkv.tla:112
+        pub fn no_identity(&self) -> Identity {
+            Identity {
+                server: NOBODY,
+                disk: 0,
+                cluster: 0,
+            }
+        }
+
+        /// `NoConfiguration`, raftkv.tla:122
+        pub fn no_configuration(&self) -> rt::Eval<Configuration> {
+            Ok(Configuration {
+                index: 0,
+                cluster: 0,
+                voters: rt::Set::<i64>::new(),
+                members: rt::function(
+                    &rt::Set::<i64>::new(),
+                    |s| Ok(self.new_member()),
+                )?,
+                retired: rt::Set::<i64>::new(),
+            })
+        }
+
+        /// The commit index of a server which knew `commit`, and learns that the leader of `term` had committed `index`. An
+        /// entry of that term shows that the log is the same as that leader's up to the entry.
+        ///
+        /// `Learned`, raftkv.tla:205
+        pub fn learned(
             &self,
             snapshot: &Snapshot,
             log: &rt::Seq<Entry>,
+            commit: i64,
+            index: i64,
+            term: i64,
         ) -> rt::Eval<i64> {
-            self.term_at(snapshot, log, self.last(snapshot, log)?)
+            let known = self.min(index, self.last(snapshot, log)?);
+            Ok(
+                if known > commit && self.term_at(snapshot, log, known)? == term {
+                    known
+                } else {
+                    commit
+                },
+            )
         }
 
         /// Log access by absolute index. A snapshot holds the state machine after entry `index`. The log starts after entry
-        /// `from`, which may precede `index`. The snapshot's `term` and `members` are those of entry `from`.
+        /// `from`, which may precede `index`. The snapshot's `term`, `end` and `configuration` are those of entry `from`.
         ///
-        /// `Last(snapshot, log) == snapshot.from + Len(log)`, raftkv.tla:89
+        /// An entry's `origin` is the server that answers its request, and its `end` is the total size of all entries up to it.
+        /// Its `change` is empty, or holds a new configuration.
+        ///
+        /// `Last(snapshot, log) == snapshot.from + Len(log)`, raftkv.tla:170
         pub fn last(&self, snapshot: &Snapshot, log: &rt::Seq<Entry>) -> rt::Eval<i64> {
             rt::add(snapshot.from, rt::len(log))
         }
 
-        /// `TermAt`, raftkv.tla:90
+        /// `Min(a, b) == IF a < b THEN a ELSE b`, raftkv.tla:94
+        pub fn min(&self, a: i64, b: i64) -> i64 {
+            if a < b { a } else { b }
+        }
+
+        /// `TermAt`, raftkv.tla:171
         pub fn term_at(
             &self,
             snapshot: &Snapshot,
@@ -470,81 +898,46 @@ mod model {
             )
         }
 
-        /// `Members(snapshot, log) == MembersAt(snapshot, log, Last(snapshot, log))`, raftkv.tla:97
-        pub fn members(
+        /// `Newest`, raftkv.tla:191
+        pub fn newest(
             &self,
-            snapshot: &Snapshot,
-            log: &rt::Seq<Entry>,
-        ) -> rt::Eval<rt::Set<i64>> {
-            self.members_at(snapshot, log, self.last(snapshot, log)?)
-        }
-
-        /// The cluster configuration. The last entry's configuration is in effect, even if that entry is not committed.
-        ///
-        /// `MembersAt`, raftkv.tla:95
-        pub fn members_at(
-            &self,
-            snapshot: &Snapshot,
-            log: &rt::Seq<Entry>,
-            index: i64,
-        ) -> rt::Eval<rt::Set<i64>> {
+            configuration: &Configuration,
+            entries: &rt::Seq<Entry>,
+        ) -> rt::Eval<Configuration> {
+            let changes = rt::select_seq(entries, |item1| Ok(self.is_change(item1)))?;
             Ok(
-                if index == snapshot.from {
-                    snapshot.members.clone()
+                if changes.is_empty()
+                    || changes.at(rt::len(&changes))?.change.at(1)?.index
+                        < configuration.index
+                {
+                    configuration.clone()
                 } else {
-                    log.at(rt::subtract(index, snapshot.from)?)?.members.clone()
+                    changes.at(rt::len(&changes))?.change.at(1)?.clone()
                 },
             )
         }
 
-        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, raftkv.tla:79
-        pub fn is_quorum(
+        /// The newest among `configuration` and those in `entries`.
+        ///
+        /// `IsChange(entry) == entry.change # <<>>`, raftkv.tla:190
+        pub fn is_change(&self, entry: &Entry) -> bool {
+            !entry.change.is_empty()
+        }
+
+        /// `ConfigurationAt`, raftkv.tla:195
+        pub fn configuration_at(
             &self,
-            servers: &rt::Set<i64>,
-            members: &rt::Set<i64>,
-        ) -> rt::Eval<bool> {
-            Ok(
-                rt::multiply(2, rt::cardinality(&rt::intersection(servers, members)))?
-                    > rt::cardinality(members),
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            index: i64,
+        ) -> rt::Eval<Configuration> {
+            self.newest(
+                &snapshot.configuration,
+                &self.entries(snapshot, log, rt::add(snapshot.from, 1)?, index)?,
             )
         }
 
-        /// A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
-        /// `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
-        ///
-        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:208
-        pub fn no_request(&self) -> Request {
-            Request {
-                client: NOBODY,
-                number: 0,
-                seen: 0,
-                command: self.no_command(),
-            }
-        }
-
-        /// `Min(a, b) == IF a < b THEN a ELSE b`, raftkv.tla:76
-        pub fn min(&self, a: i64, b: i64) -> i64 {
-            if a < b { a } else { b }
-        }
-
-        /// The snapshot adjusted for a log that starts after entry `from`.
-        ///
-        /// `Behind`, raftkv.tla:107
-        pub fn behind(
-            &self,
-            snapshot: Snapshot,
-            log: &rt::Seq<Entry>,
-            from: i64,
-        ) -> rt::Eval<Snapshot> {
-            Ok(Snapshot {
-                from,
-                term: self.term_at(&snapshot, log, from)?,
-                members: self.members_at(&snapshot, log, from)?,
-                ..snapshot
-            })
-        }
-
-        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, raftkv.tla:92
+        /// `Entries(snapshot, log, from, to) == SubSeq(log, from - snapshot.from, to - snapshot.from)`, raftkv.tla:174
         pub fn entries(
             &self,
             snapshot: &Snapshot,
@@ -559,14 +952,203 @@ mod model {
             )
         }
 
-        /// `Max(a, b) == IF a > b THEN a ELSE b`, raftkv.tla:77
+        /// `DiskOf`, raftkv.tla:124
+        pub fn disk_of(&self, configuration: &Configuration, s: i64) -> rt::Eval<i64> {
+            Ok(
+                if configuration.members.get(&s).is_some() {
+                    configuration.members.at(&s)?.disk
+                } else {
+                    0
+                },
+            )
+        }
+
+        /// The value of the function `f` at `x`, or 0 outside its domain.
+        ///
+        /// `Reached(f, x) == IF x \in DOMAIN f THEN f[x] ELSE 0`, raftkv.tla:98
+        pub fn reached(&self, f: &rt::Function<i64, i64>, x_2: i64) -> i64 {
+            match f.get(&x_2) {
+                Some(tested) => *tested,
+                None => 0,
+            }
+        }
+
+        /// `Max(a, b) == IF a > b THEN a ELSE b`, raftkv.tla:95
         pub fn max(&self, a: i64, b: i64) -> i64 {
             if a > b { a } else { b }
         }
 
+        /// `IsQuorum(servers, members) == 2 * Cardinality(servers \cap members) > Cardinality(members)`, raftkv.tla:101
+        pub fn is_quorum(
+            &self,
+            servers: &rt::Set<i64>,
+            members: &rt::Set<i64>,
+        ) -> rt::Eval<bool> {
+            Ok(
+                rt::multiply(2, rt::cardinality(&rt::intersection(servers, members)))?
+                    > rt::cardinality(members),
+            )
+        }
+
+        /// `LastTerm(snapshot, log) == TermAt(snapshot, log, Last(snapshot, log))`, raftkv.tla:172
+        pub fn last_term(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+        ) -> rt::Eval<i64> {
+            self.term_at(snapshot, log, self.last(snapshot, log)?)
+        }
+
+        /// TRUE if the vote of server `s` with the given disk counts. In the election that founds a cluster, any disk does.
+        ///
+        /// `Counts`, raftkv.tla:127
+        pub fn counts(
+            &self,
+            configuration: &Configuration,
+            s: i64,
+            disk: i64,
+        ) -> rt::Eval<bool> {
+            Ok(
+                configuration.voters.contains(&s)
+                    && (self.disk_of(configuration, s)? == disk
+                        || (self.disk_of(configuration, s)? == 0
+                            && configuration.index == 0)),
+            )
+        }
+
+        /// The configuration with the members in the domain of `disks` bound to those disks.
+        ///
+        /// `Bound`, raftkv.tla:132
+        pub fn bound(
+            &self,
+            configuration: Configuration,
+            disks: &rt::Function<i64, i64>,
+        ) -> rt::Eval<Configuration> {
+            Ok(Configuration {
+                members: rt::merge(
+                    rt::function(
+                        &rt::domain(disks),
+                        |s| -> rt::Eval<Member> {
+                            Ok(Member {
+                                disk: *disks.at(s)?,
+                                ..configuration.members.at(s)?.clone()
+                            })
+                        },
+                    )?,
+                    &configuration.members,
+                ),
+                retired: rt::difference(
+                    &configuration.retired,
+                    &rt::map(
+                        &rt::domain(disks),
+                        |s| -> rt::Eval<i64> { Ok(*disks.at(s)?) },
+                    )?,
+                ),
+                ..configuration
+            })
+        }
+
+        /// A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
+        /// `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
+        ///
+        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:447
+        pub fn no_request(&self) -> Request {
+            Request {
+                client: NOBODY,
+                number: 0,
+                seen: 0,
+                command: self.no_command(),
+            }
+        }
+
+        /// `EndAt`, raftkv.tla:173
+        pub fn end_at(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            index: i64,
+        ) -> rt::Eval<i64> {
+            Ok(
+                if index == snapshot.from {
+                    snapshot.end
+                } else {
+                    log.at(rt::subtract(index, snapshot.from)?)?.end
+                },
+            )
+        }
+
+        /// The last index of a batch that follows `index`, ends by `last`, and has at most `count` entries and `bytes` bytes.
+        ///
+        /// `BatchEnd`, raftkv.tla:185
+        pub fn batch_end(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            index: i64,
+            last: i64,
+            count: i64,
+            bytes: i64,
+        ) -> rt::Eval<i64> {
+            Ok(
+                if index < snapshot.from || index >= last {
+                    index
+                } else {
+                    self.within(
+                        snapshot,
+                        log,
+                        rt::add(index, 1)?,
+                        self.min(last, rt::add(index, count)?),
+                        rt::add(self.end_at(snapshot, log, index)?, bytes)?,
+                    )?
+                },
+            )
+        }
+
+        /// `Within`, raftkv.tla:178
+        pub fn within(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            low: i64,
+            high: i64,
+            limit: i64,
+        ) -> rt::Eval<i64> {
+            let _descent = rt::descend("Within")?;
+            Ok(
+                if low >= high || self.end_at(snapshot, log, high)? <= limit {
+                    high
+                } else {
+                    let middle = rt::divide(rt::add(low, high)?, 2)?;
+                    if self.end_at(snapshot, log, rt::add(middle, 1)?)? <= limit {
+                        self.within(snapshot, log, rt::add(middle, 1)?, high, limit)?
+                    } else {
+                        self.within(snapshot, log, low, middle, limit)?
+                    }
+                },
+            )
+        }
+
+        /// The snapshot adjusted for a log that starts after entry `from`.
+        ///
+        /// `Behind`, raftkv.tla:213
+        pub fn behind(
+            &self,
+            snapshot: Snapshot,
+            log: &rt::Seq<Entry>,
+            from: i64,
+        ) -> rt::Eval<Snapshot> {
+            Ok(Snapshot {
+                from,
+                term: self.term_at(&snapshot, log, from)?,
+                end: self.end_at(&snapshot, log, from)?,
+                configuration: self.configuration_at(&snapshot, log, from)?,
+                ..snapshot
+            })
+        }
+
         /// TRUE if the log already contains `entries`, starting after `index`.
         ///
-        /// `Holds`, raftkv.tla:100
+        /// `Holds`, raftkv.tla:199
         pub fn holds(
             &self,
             snapshot: &Snapshot,
@@ -589,7 +1171,7 @@ mod model {
 
         /// The greatest value that a quorum of `members` has reached, where `reached` maps each server to an index or a round.
         ///
-        /// `ByQuorum`, raftkv.tla:82
+        /// `ByQuorum`, raftkv.tla:104
         pub fn by_quorum(
             &self,
             reached: &rt::Function<i64, i64>,
@@ -597,7 +1179,7 @@ mod model {
         ) -> rt::Eval<i64> {
             let has = |n: &i64| -> rt::Eval<bool> {
                 self.is_quorum(
-                    &rt::filter(&self.servers()?, |s| Ok(*reached.at(s)? >= *n))?,
+                    &rt::filter(members, |s| Ok(*reached.at(s)? >= *n))?,
                     members,
                 )
             };
@@ -611,19 +1193,135 @@ mod model {
             )
         }
 
-        /// `IsWrite(request) == ~request.command.reads`, raftkv.tla:112
-        pub fn is_write(&self, request: &Request) -> bool {
-            !request.command.reads
+        /// The configuration after an operator's `order`.
+        ///
+        /// `Reconfigured`, raftkv.tla:153
+        pub fn reconfigured(
+            &self,
+            configuration: Configuration,
+            order: &Order,
+        ) -> rt::Eval<Configuration> {
+            let s = order.server;
+            Ok(
+                if order.operation == ADD_VOTER || order.operation == ADD_LEARNER {
+                    Configuration {
+                        members: rt::with_entry(
+                            s,
+                            Member {
+                                disk: 0,
+                                promotes: order.operation == ADD_VOTER,
+                                details: order.details.clone(),
+                            },
+                            configuration.members,
+                        ),
+                        ..configuration
+                    }
+                } else if order.operation == PROMOTE {
+                    let mut changed_2 = configuration;
+                    changed_2.voters = rt::union(
+                        &changed_2.voters,
+                        &rt::Set::<i64>::from([s]),
+                    );
+                    changed_2.members.at_mut(&s)?.promotes = false;
+                    changed_2
+                } else if order.operation == REMOVE {
+                    Configuration {
+                        voters: rt::difference(
+                            &configuration.voters,
+                            &rt::Set::<i64>::from([s]),
+                        ),
+                        members: rt::function(
+                            &rt::difference(
+                                &rt::domain(&configuration.members),
+                                &rt::Set::<i64>::from([s]),
+                            ),
+                            |other| -> rt::Eval<Member> {
+                                Ok(configuration.members.at(other)?.clone())
+                            },
+                        )?,
+                        retired: rt::union(
+                            &configuration.retired,
+                            &rt::difference(
+                                &rt::Set::<i64>::from([self.disk_of(&configuration, s)?]),
+                                &rt::Set::<i64>::from([0]),
+                            ),
+                        ),
+                        ..configuration
+                    }
+                } else if order.operation == DESCRIBE {
+                    let mut changed_2 = configuration;
+                    changed_2.members.at_mut(&s)?.details = order.details.clone();
+                    changed_2
+                } else {
+                    return Err(
+                        rt::EvalError("no arm of a CASE is true".to_owned()).into(),
+                    )
+                },
+            )
+        }
+
+        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:225
+        pub fn is_write(&self, submission: &Submission) -> bool {
+            !submission.request.command.reads
+        }
+
+        /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
+        /// batch's writes up to it.
+        ///
+        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:224
+        pub fn is_read(&self, submission: &Submission) -> bool {
+            submission.request.command.reads
+        }
+
+        /// The committed index that each bound member's disk holds, given the index that each member has `reached`.
+        ///
+        /// `Holdings`, raftkv.tla:138
+        pub fn holdings(
+            &self,
+            configuration: &Configuration,
+            reached: &rt::Function<i64, i64>,
+            commit: i64,
+        ) -> rt::Eval<rt::Function<i64, i64>> {
+            let bound = rt::filter(
+                &rt::domain(&configuration.members),
+                |s| Ok(self.disk_of(configuration, *s)? != 0),
+            )?;
+            rt::function(
+                &rt::map(
+                    &bound,
+                    |s| -> rt::Eval<i64> { self.disk_of(configuration, *s) },
+                )?,
+                |disk| -> rt::Eval<i64> {
+                    Ok(
+                        self
+                            .min(
+                                commit,
+                                *reached
+                                    .at(
+                                        &rt::choose(
+                                            &bound,
+                                            |s| Ok(self.disk_of(configuration, *s)? == *disk),
+                                        )?,
+                                    )?,
+                            ),
+                    )
+                },
+            )
+        }
+
+        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:226
+        pub fn is_forwarded(&self, submission: &Submission) -> bool {
+            submission.forwards
+        }
+
+        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:227
+        pub fn is_redirected(&self, submission: &Submission) -> bool {
+            !submission.forwards
         }
 
         /// Replies to clients: a redirect to the leader, the outcome of an applied command, or the result of a read.
         ///
-        /// `IsRead(request) == request.command.reads`, raftkv.tla:111
-        pub fn is_read(&self, request: &Request) -> bool {
-            request.command.reads
-        }
-
-        /// `RedirectFor`, raftkv.tla:115
+        /// `RedirectFor`, raftkv.tla:230
         pub fn redirect_for(&self, request: &Request, leader: i64) -> ReplyRecord {
             ReplyRecord::Redirect {
                 client: request.client,
@@ -632,7 +1330,7 @@ mod model {
             }
         }
 
-        /// `CarryOutAll`, store.tla:220
+        /// `CarryOutAll`, store.tla:460
         pub fn carry_out_all(
             &self,
             machine: Machine,
@@ -655,7 +1353,7 @@ mod model {
 
         /// Applies the request of log entry `index`, unless it is a no-op, a duplicate or possibly from an evicted session.
         ///
-        /// `CarryOut`, store.tla:213
+        /// `CarryOut`, store.tla:452
         pub fn carry_out(
             &self,
             machine: Machine,
@@ -673,8 +1371,10 @@ mod model {
                         store: done.store,
                         ..machine
                     };
+                    let weighed = self
+                        .weighed(after, index, request, done.outcome.size)?;
                     self.remember(
-                        after,
+                        weighed,
                         index,
                         request.client,
                         &Session {
@@ -686,12 +1386,12 @@ mod model {
             )
         }
 
-        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:210
+        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:449
         pub fn is_done(&self, machine: &Machine, request: &Request) -> bool {
             self.session(machine, request.client).number >= request.number
         }
 
-        /// `Session`, store.tla:195
+        /// `Session`, store.tla:406
         pub fn session(&self, machine: &Machine, client: i64) -> Session {
             match machine.younger.get(&client) {
                 Some(tested) => tested.clone(),
@@ -709,62 +1409,234 @@ mod model {
             }
         }
 
-        /// Runs a command, and returns the new store and the command's outcome.
+        /// Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
+        /// store before the command.
         ///
-        /// `Run`, store.tla:173
-        pub fn run(&self, store: Store, command: &Command) -> rt::Eval<DoneRecord> {
-            let met = rt::for_all(
-                &rt::range(1, rt::len(&command.conditions))?,
-                |i| self.is_met(&store.keys, command.conditions.at(*i)?),
+        /// `Run`, store.tla:380
+        pub fn run(&self, store: Store, command: &Command) -> rt::Eval<Done> {
+            let met = self.are_met(&store.keys, &command.conditions)?;
+            let nested = rt::seq_function(
+                &rt::range(1, rt::len(&command.nested))?,
+                |i| -> rt::Eval<bool> {
+                    self.are_met(&store.keys, &command.nested.at(*i)?.conditions)
+                },
             )?;
-            let actions = if met {
+            let branch = if met {
                 command.then.clone()
             } else {
                 command.otherwise.clone()
             };
-            let possible = self.are_possible(&store, &actions)?;
-            let next = rt::add(self.revision(&store)?, 1)?;
+            let actions = if command.nested.is_empty() {
+                branch
+            } else {
+                self.flattened(&command.nested, &nested, &branch, 1, rt::len(&branch))?
+            };
+            let failure = self.failure(&store, &actions, &command.guards, command.size)?;
             let done = self
-                .perform(
+                .perform_all(
                     store,
-                    if possible { actions } else { rt::Seq::<Action>::new() },
-                    next,
-                    self.no_changes()?,
-                    rt::Seq::<rt::Function<rt::Str, Content>>::new(),
+                    Progress {
+                        delta: self.no_delta(),
+                        results: rt::Seq::<ActionResult>::new(),
+                        size: 0,
+                    },
+                    &actions,
+                    1,
+                    if failure == Failure::None { rt::len(&actions) } else { 0 },
+                    command.released,
                 )?;
-            let after = if done.changes.is_empty() {
+            let delta = done.progress.delta;
+            let after = if delta.steps.is_empty() {
                 done.store
             } else {
                 Store {
-                    history: rt::append(done.store.history, &done.changes),
+                    history: rt::append(done.store.history, &delta),
+                    past: rt::add(done.store.past, delta.size)?,
                     ..done.store
                 }
             };
-            let revision = self.revision(&after)?;
-            let is_long = rt::len(&after.history)
-                > rt::add(self.history, rt::divide(self.history, 16)?)?;
-            Ok(DoneRecord {
-                store: if is_long {
-                    self.forget(after, rt::subtract(revision, self.history)?)?
+            let outcome = Outcome {
+                met,
+                nested,
+                revision: self.revision(&after)?,
+                results: done.progress.results,
+                size: done.progress.size,
+                failure: if command.released && failure != Failure::None {
+                    Failure::Refused
                 } else {
-                    after
+                    failure
                 },
-                outcome: Outcome {
-                    met,
-                    possible,
-                    revision,
-                    results: done.results,
-                },
+            };
+            Ok(Done {
+                store: self.trimmed(after, command.released)?,
+                outcome,
             })
         }
 
-        /// `IsMet`, store.tla:76
+        /// `AreMet(keys, conditions) == \A i \in 1..Len(conditions) : IsMet(keys, conditions[i])`, store.tla:158
+        pub fn are_met(
+            &self,
+            keys: &rt::Function<Blob, Content>,
+            conditions: &rt::Seq<Condition>,
+        ) -> rt::Eval<bool> {
+            rt::for_all(
+                &rt::range(1, rt::len(conditions))?,
+                |i| self.is_met(keys, conditions.at(*i)?),
+            )
+        }
+
+        /// An empty range is compared like one absent key.
+        ///
+        /// `IsMet`, store.tla:153
         pub fn is_met(
             &self,
-            keys: &rt::Function<rt::Str, Content>,
+            keys: &rt::Function<Blob, Content>,
             condition: &Condition,
         ) -> rt::Eval<bool> {
-            let content = self.lookup(keys, &condition.key);
+            let found = self.selected(keys, &condition.from, &condition.to)?;
+            Ok(
+                if found.is_empty() {
+                    self.satisfies(&self.absent(), condition)?
+                } else {
+                    rt::for_all(
+                        &rt::domain(&found),
+                        |key| {
+                            let content = rt::lazy(|| -> rt::Eval<Content> {
+                                Ok(found.at(key)?.clone())
+                            });
+                            let condition_2 = condition;
+                            let number = rt::lazy(|| -> rt::Eval<i64> {
+                                Ok(
+                                    if condition_2.part == ConditionPart::Version {
+                                        rt::needed(&content)?.version
+                                    } else if condition_2.part == ConditionPart::Created {
+                                        rt::needed(&content)?.created
+                                    } else if condition_2.part == ConditionPart::Modified {
+                                        rt::needed(&content)?.modified
+                                    } else if condition_2.part == ConditionPart::Lease {
+                                        rt::needed(&content)?.lease
+                                    } else {
+                                        return Err(
+                                            rt::EvalError("no arm of a CASE is true".to_owned()).into(),
+                                        )
+                                    },
+                                )
+                            });
+                            Ok(
+                                if condition_2.part == ConditionPart::Value {
+                                    rt::needed(&content)?.version > 0
+                                        && ({
+                                            let relation = condition_2.relation;
+                                            let is_equal = rt::lazy(|| -> rt::Eval<bool> {
+                                                Ok(rt::needed(&content)?.value == condition_2.value)
+                                            });
+                                            let is_less = rt::lazy(|| -> rt::Eval<bool> {
+                                                self.is_before(
+                                                    &rt::needed(&content)?.value,
+                                                    &condition_2.value,
+                                                )
+                                            });
+                                            if relation == ConditionRelation::Equal {
+                                                is_equal.clone()?
+                                            } else if relation == ConditionRelation::Unequal {
+                                                !is_equal.clone()?
+                                            } else if relation == ConditionRelation::Less {
+                                                is_less.clone()?
+                                            } else if relation == ConditionRelation::Greater {
+                                                !is_less.clone()? && !is_equal.clone()?
+                                            } else {
+                                                return Err(
+                                                    rt::EvalError("no arm of a CASE is true".to_owned()).into(),
+                                                )
+                                            }
+                                        })
+                                } else {
+                                    let relation = condition_2.relation;
+                                    let is_equal = rt::lazy(|| -> rt::Eval<bool> {
+                                        Ok(number.clone()? == condition_2.number)
+                                    });
+                                    let is_less = rt::lazy(|| -> rt::Eval<bool> {
+                                        Ok(number.clone()? < condition_2.number)
+                                    });
+                                    if relation == ConditionRelation::Equal {
+                                        is_equal.clone()?
+                                    } else if relation == ConditionRelation::Unequal {
+                                        !is_equal.clone()?
+                                    } else if relation == ConditionRelation::Less {
+                                        is_less.clone()?
+                                    } else if relation == ConditionRelation::Greater {
+                                        !is_less.clone()? && !is_equal.clone()?
+                                    } else {
+                                        return Err(
+                                            rt::EvalError("no arm of a CASE is true".to_owned()).into(),
+                                        )
+                                    }
+                                },
+                            )
+                        },
+                    )?
+                },
+            )
+        }
+
+        /// The keys in the half-open range from `from` to `to`, or the single key `from` if the two are equal.
+        ///
+        /// `Selected`, store.tla:57
+        pub fn selected(
+            &self,
+            keys: &rt::Function<Blob, Content>,
+            from: &Blob,
+            to: &Blob,
+        ) -> rt::Eval<rt::Function<Blob, Content>> {
+            Ok(
+                if *from == *to {
+                    let content = self.lookup(keys, from);
+                    if content.version == 0 {
+                        self.nothing()?
+                    } else {
+                        rt::single(from, &content)
+                    }
+                } else {
+                    (self.between)(keys, from, to)?
+                },
+            )
+        }
+
+        /// `Lookup(keys, key) == IF key \in DOMAIN keys THEN keys[key] ELSE Absent`, store.tla:54
+        pub fn lookup(&self, keys: &rt::Function<Blob, Content>, key: &Blob) -> Content {
+            match keys.get(key) {
+                Some(tested) => tested.clone(),
+                None => self.absent(),
+            }
+        }
+
+        /// The content of a key: its value, its version (the number of writes since its creation), the revisions of its creation
+        /// and last modification, its lease, or 0 for none, and the bytes that it counts towards the quota. An absent key has
+        /// version 0.
+        ///
+        /// `Absent == [value |-> NoBlob, version |-> 0, created |-> 0, modified |-> 0, lease |-> 0, size |-> 0]`, store.tla:50
+        pub fn absent(&self) -> Content {
+            Content {
+                value: self.no_blob.clone(),
+                version: 0,
+                created: 0,
+                modified: 0,
+                lease: 0,
+                size: 0,
+            }
+        }
+
+        /// `Nothing == [key \in {} |-> Absent]`, store.tla:52
+        pub fn nothing(&self) -> rt::Eval<rt::Function<Blob, Content>> {
+            rt::function(&rt::Set::<Blob>::new(), |key| Ok(self.absent()))
+        }
+
+        /// `Satisfies`, store.tla:142
+        pub fn satisfies(
+            &self,
+            content: &Content,
+            condition: &Condition,
+        ) -> rt::Eval<bool> {
             let number = rt::lazy(|| -> rt::Eval<i64> {
                 Ok(
                     if condition.part == ConditionPart::Version {
@@ -830,176 +1702,398 @@ mod model {
             )
         }
 
-        /// `Lookup(keys, key) == IF key \in DOMAIN keys THEN keys[key] ELSE Absent`, store.tla:35
-        pub fn lookup(
-            &self,
-            keys: &rt::Function<rt::Str, Content>,
-            key: &rt::Str,
-        ) -> Content {
-            match keys.get(key) {
-                Some(tested) => tested.clone(),
-                None => self.absent(),
-            }
-        }
-
-        /// The content of a key: its value, its version (the number of writes since its creation), the revisions of its creation
-        /// and last modification, and its lease, or 0 for none. An absent key has version 0.
+        /// A condition compares one field of each key in a range with a byte string or a number.
         ///
-        /// `Absent == [value |-> "", version |-> 0, created |-> 0, modified |-> 0, lease |-> 0]`, store.tla:31
-        pub fn absent(&self) -> Content {
-            Content {
-                value: rt::Str::literal(""),
-                version: 0,
-                created: 0,
-                modified: 0,
-                lease: 0,
-            }
-        }
-
-        /// A condition compares one field of a key's content with a string or a number.
-        ///
-        /// `IsBefore(a, b) == DOMAIN Between(a :> Absent, "", b) # {}`, store.tla:68
-        pub fn is_before(&self, a: &rt::Str, b: &rt::Str) -> rt::Eval<bool> {
+        /// `IsBefore(a, b) == DOMAIN Between(a :> Absent, NoBlob, b) # {}`, store.tla:134
+        pub fn is_before(&self, a: &Blob, b: &Blob) -> rt::Eval<bool> {
             Ok(
-                !(self
-                    .between)(&rt::single(a, &self.absent()), &rt::Str::literal(""), b)?
+                !(self.between)(&rt::single(a, &self.absent()), &self.no_blob, b)?
                     .is_empty(),
             )
         }
 
-        /// TRUE if all actions of a command can be applied; otherwise none is. An action on leases or the history must be the
-        /// only action, so that no action can invalidate the precondition of another.
-        ///
-        /// `ArePossible`, store.tla:99
-        pub fn are_possible(
+        /// `Flattened`, store.tla:162
+        pub fn flattened(
             &self,
-            store: &Store,
+            nested: &rt::Seq<Transaction>,
+            met: &rt::Seq<bool>,
             actions: &rt::Seq<Action>,
-        ) -> rt::Eval<bool> {
-            rt::for_all(
-                &rt::range(1, rt::len(actions))?,
-                |i| Ok(
-                    self.is_possible(store, actions.at(*i)?)?
-                        && (rt::len(actions) == 1
-                            || actions.at(*i)?.op() == ActionOp::Put
-                            || actions.at(*i)?.op() == ActionOp::Delete
-                            || actions.at(*i)?.op() == ActionOp::Get),
-                ),
-            )
-        }
-
-        /// TRUE if the store's leases and history meet the precondition of `action`.
-        ///
-        /// `IsPossible`, store.tla:88
-        pub fn is_possible(&self, store: &Store, action: &Action) -> rt::Eval<bool> {
+            from: i64,
+            to: i64,
+        ) -> rt::Eval<rt::Seq<Action>> {
+            let _descent = rt::descend("Flattened")?;
             Ok(
-                if action.op() == ActionOp::Put {
-                    *action.lease()? == 0 || store.leases.get(action.lease()?).is_some()
-                } else if action.op() == ActionOp::Grant {
-                    !store.leases.get(action.lease()?).is_some()
-                } else if action.op() == ActionOp::Renew
-                    || action.op() == ActionOp::Revoke
-                {
-                    store.leases.get(action.lease()?).is_some()
-                } else if action.op() == ActionOp::Expire {
-                    store.leases.get(action.lease()?).is_some()
-                        && store.leases.at(action.lease()?)?.renewals
-                            == *action.renewals()?
-                } else if action.op() == ActionOp::Compact {
-                    *action.revision()? > store.compacted
-                        && *action.revision()? <= self.revision(store)?
+                if from > to {
+                    rt::Seq::<Action>::new()
+                } else if from < to {
+                    rt::concat(
+                        self
+                            .flattened(
+                                nested,
+                                met,
+                                actions,
+                                from,
+                                self.middle(from, to)?,
+                            )?,
+                        &self
+                            .flattened(
+                                nested,
+                                met,
+                                actions,
+                                rt::add(self.middle(from, to)?, 1)?,
+                                to,
+                            )?,
+                    )
                 } else {
-                    true
+                    let action = actions.at(from)?.clone();
+                    if let Action::Nest { index: action_index, .. } = &action {
+                        let transaction = nested.at(*action_index)?.clone();
+                        let branch = if *met.at(*action_index)? {
+                            transaction.then
+                        } else {
+                            transaction.otherwise
+                        };
+                        self.flattened(nested, met, &branch, 1, rt::len(&branch))?
+                    } else {
+                        rt::Seq::<Action>::from([action])
+                    }
                 },
             )
         }
 
-        /// `Revision(store) == store.compacted + Len(store.history)`, store.tla:65
-        pub fn revision(&self, store: &Store) -> rt::Eval<i64> {
-            rt::add(store.compacted, rt::len(&store.history))
+        /// `Middle(from, to) == (from + to) \div 2`, store.tla:130
+        pub fn middle(&self, from: i64, to: i64) -> rt::Eval<i64> {
+            rt::divide(rt::add(from, to)?, 2)
         }
 
-        /// `NoChanges == [key \in {} |-> [before |-> Absent, after |-> Absent]]`, store.tla:33
-        pub fn no_changes(&self) -> rt::Eval<rt::Function<rt::Str, Change>> {
-            rt::function(
-                &rt::Set::<rt::Str>::new(),
-                |key| Ok(Change {
-                    before: self.absent(),
-                    after: self.absent(),
-                }),
-            )
-        }
-
-        /// `Perform`, store.tla:146
-        pub fn perform(
+        /// The reason for which none of `actions` is applied, or `None`. An action on leases or the history must be the only
+        /// action, so that no action can invalidate the precondition of another.
+        ///
+        /// `Failure`, store.tla:205
+        pub fn failure(
             &self,
-            store: Store,
-            actions: rt::Seq<Action>,
-            revision: i64,
-            changes: rt::Function<rt::Str, Change>,
-            results: rt::Seq<rt::Function<rt::Str, Content>>,
-        ) -> rt::Eval<Done> {
-            let _descent = rt::descend("Perform")?;
+            store: &Store,
+            actions: &rt::Seq<Action>,
+            guards: &rt::Seq<Guard>,
+            size: i64,
+        ) -> rt::Eval<Failure> {
+            let all = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
+                rt::range(1, rt::len(actions))
+            });
+            let is_fine = |i: &i64| -> rt::Eval<bool> {
+                Ok(self.obstacle(store, actions.at(*i)?)? == Failure::None)
+            };
             Ok(
-                if actions.is_empty() {
-                    Done { store, changes, results }
+                if rt::exists(
+                    &rt::range(1, rt::len(guards))?,
+                    |i| {
+                        let guard = guards.at(*i)?.clone();
+                        Ok(self.meta_version(store, &guard.name)? != guard.version)
+                    },
+                )? {
+                    Failure::Stale
+                } else if rt::len(actions) > 1
+                    && rt::exists(
+                        rt::needed(&all)?,
+                        |i| Ok(
+                            rt::Set::<
+                                ActionOp,
+                            >::from([
+                                    ActionOp::Grant,
+                                    ActionOp::Renew,
+                                    ActionOp::Revoke,
+                                    ActionOp::Expire,
+                                    ActionOp::Compact,
+                                ])
+                                .contains(&actions.at(*i)?.op()),
+                        ),
+                    )?
+                {
+                    Failure::Refused
+                } else if self.is_full(store, size)?
+                    && rt::exists(
+                        rt::needed(&all)?,
+                        |i| Ok(
+                            actions.at(*i)?.op() == ActionOp::Put
+                                || actions.at(*i)?.op() == ActionOp::Grant,
+                        ),
+                    )?
+                {
+                    Failure::NoSpace
+                } else if rt::for_all(rt::needed(&all)?, |i| is_fine(i))? {
+                    Failure::None
                 } else {
-                    let action = rt::head(&actions)?;
-                    let found = self.found(&store, &action)?;
-                    let written = self.written(&action, &found, revision)?;
-                    let changed = rt::function(
-                        &rt::domain(&written),
-                        |key| -> rt::Eval<Change> {
-                            Ok(Change {
-                                before: if changes.get(key).is_some() {
-                                    changes.at(key)?.before.clone()
-                                } else {
-                                    self.lookup(&found, key)
-                                },
-                                after: written.at(key)?.clone(),
-                            })
-                        },
-                    )?;
-                    let leases = self
-                        .leases(
-                            self.attached(&store.leases, &found, &written)?,
-                            &action,
-                        )?;
-                    let after = Store {
-                        keys: self.updated(store.keys, &action, written),
-                        leases,
-                        ..store
-                    };
-                    let told = if found.is_empty() || action.op() == ActionOp::Revoke
-                        || action.op() == ActionOp::Expire
-                    {
-                        self.nothing()?
-                    } else {
-                        found
-                    };
-                    self.perform(
-                        if let Action::Compact { revision: action_revision, .. } = &action {
-                            self.forget(after, *action_revision)?
-                        } else {
-                            after
-                        },
-                        rt::tail(actions)?,
-                        revision,
-                        rt::merge(changed, changes),
-                        rt::append(results, &told),
+                    self.obstacle(
+                        store,
+                        actions
+                            .at(
+                                rt::choose(
+                                    rt::needed(&all)?,
+                                    |i| Ok(
+                                        !is_fine(i)?
+                                            && rt::for_all(
+                                                &rt::range(1, rt::subtract(*i, 1)?)?,
+                                                |earlier| is_fine(earlier),
+                                            )?,
+                                    ),
+                                )?,
+                            )?,
                     )?
                 },
             )
         }
 
+        /// The reason for which `action` cannot be applied to the store, or `None`.
+        ///
+        /// `Obstacle`, store.tla:178
+        pub fn obstacle(&self, store: &Store, action: &Action) -> rt::Eval<Failure> {
+            Ok(
+                if action.op() == ActionOp::Put {
+                    if *action.lease()? != 0
+                        && !store.leases.get(action.lease()?).is_some()
+                    {
+                        Failure::LeaseNotFound
+                    } else if (*action.keeps_value()? || *action.keeps_lease()?)
+                        && !store.keys.get(action.key()?).is_some()
+                    {
+                        Failure::KeyNotFound
+                    } else {
+                        Failure::None
+                    }
+                } else if action.op() == ActionOp::Require {
+                    if *action.revision()? > self.revision(store)? {
+                        Failure::FutureRevision
+                    } else if *action.revision()? < store.compacted {
+                        Failure::Compacted
+                    } else {
+                        Failure::None
+                    }
+                } else if action.op() == ActionOp::Compact {
+                    if *action.revision()? > self.revision(store)? {
+                        Failure::FutureRevision
+                    } else if *action.revision()? <= store.compacted {
+                        Failure::Compacted
+                    } else {
+                        Failure::None
+                    }
+                } else if action.op() == ActionOp::Grant {
+                    if store.leases.get(action.lease()?).is_some() {
+                        Failure::LeaseExists
+                    } else {
+                        Failure::None
+                    }
+                } else if action.op() == ActionOp::Renew
+                    || action.op() == ActionOp::Revoke
+                {
+                    if store.leases.get(action.lease()?).is_some() {
+                        Failure::None
+                    } else {
+                        Failure::LeaseNotFound
+                    }
+                } else if action.op() == ActionOp::Expire {
+                    if !store.leases.get(action.lease()?).is_some() {
+                        Failure::LeaseNotFound
+                    } else if *action.renewals()?
+                        == store.leases.at(action.lease()?)?.renewals
+                        && (*action.grant()? == self.unchecked()?
+                            || *action.grant()?
+                                == store.leases.at(action.lease()?)?.grant)
+                    {
+                        Failure::None
+                    } else {
+                        Failure::Conflict
+                    }
+                } else if action.op() == ActionOp::SetMeta
+                    || action.op() == ActionOp::DeleteMeta
+                {
+                    if *action.version()? == self.unchecked()?
+                        || *action.version()?
+                            == self.meta_version(store, action.name()?)?
+                    {
+                        Failure::None
+                    } else {
+                        Failure::Conflict
+                    }
+                } else {
+                    Failure::None
+                },
+            )
+        }
+
+        /// `Revision(store) == store.compacted + Len(store.history)`, store.tla:127
+        pub fn revision(&self, store: &Store) -> rt::Eval<i64> {
+            rt::add(store.compacted, rt::len(&store.history))
+        }
+
+        /// `MetaVersion(store, name) == IF name \in DOMAIN store.meta THEN store.meta[name].version ELSE 0`, store.tla:175
+        pub fn meta_version(&self, store: &Store, name: &rt::Str) -> rt::Eval<i64> {
+            Ok(
+                if store.meta.get(name).is_some() {
+                    store.meta.at(name)?.version
+                } else {
+                    0
+                },
+            )
+        }
+
+        /// `IsFull`, store.tla:200
+        pub fn is_full(&self, store: &Store, size: i64) -> rt::Eval<bool> {
+            Ok(
+                store.meta.get(&NO_SPACE_ALARM).is_some()
+                    || (store.quota != self.unchecked()?
+                        && rt::add(self.size(store)?, size)? > store.quota),
+            )
+        }
+
+        /// `Size(store) == store.live + store.past`, store.tla:128
+        pub fn size(&self, store: &Store) -> rt::Eval<i64> {
+            rt::add(store.live, store.past)
+        }
+
+        /// A revision: the changes of each of its actions, in order, and the size of the contents that they replaced.
+        ///
+        /// `NoDelta == [steps |-> <<>>, size |-> 0]`, store.tla:98
+        pub fn no_delta(&self) -> Delta {
+            Delta {
+                steps: rt::Seq::<rt::Function<Blob, Change>>::new(),
+                size: 0,
+            }
+        }
+
+        /// `PerformAll`, store.tla:350
+        pub fn perform_all(
+            &self,
+            store: Store,
+            progress: Progress,
+            actions: &rt::Seq<Action>,
+            from: i64,
+            to: i64,
+            released: bool,
+        ) -> rt::Eval<Half> {
+            let _descent = rt::descend("PerformAll")?;
+            Ok(
+                if from > to {
+                    Half { store, progress }
+                } else if from == to {
+                    self.perform(store, progress, actions.at(from)?, released)?
+                } else {
+                    let half = self
+                        .perform_all(
+                            store,
+                            progress,
+                            actions,
+                            from,
+                            self.middle(from, to)?,
+                            released,
+                        )?;
+                    self.perform_all(
+                        half.store,
+                        half.progress,
+                        actions,
+                        rt::add(self.middle(from, to)?, 1)?,
+                        to,
+                        released,
+                    )?
+                },
+            )
+        }
+
+        /// Applies one action. `progress` holds the revision in the making, the results so far and their size.
+        ///
+        /// `Perform`, store.tla:339
+        pub fn perform(
+            &self,
+            store: Store,
+            progress: Progress,
+            action: &Action,
+            released: bool,
+        ) -> rt::Eval<Half> {
+            let effect = self.effect(&store, action)?;
+            let reports = action.op() == ActionOp::Get
+                || ((action.op() == ActionOp::Put || action.op() == ActionOp::Delete)
+                    && *action.reports()?);
+            let result = if action.op() == ActionOp::Revoke
+                || action.op() == ActionOp::Expire
+            {
+                self.no_result()?
+            } else {
+                ActionResult {
+                    count: (effect.found.len() as i64),
+                    found: if reports { effect.found.clone() } else { self.nothing()? },
+                }
+            };
+            Ok(Half {
+                store: self.applied(store, action, &effect, released)?,
+                progress: Progress {
+                    delta: self.extended(progress.delta, &effect, released)?,
+                    results: rt::append(progress.results, &result),
+                    size: if reports {
+                        rt::add(progress.size, effect.size)?
+                    } else {
+                        progress.size
+                    },
+                },
+            })
+        }
+
+        /// The contents that `action` finds, their size, and its changes. As one record they are evaluated before the store is
+        /// updated, so the generated code can update it in place.
+        ///
+        /// `Effect`, store.tla:242
+        pub fn effect(&self, store: &Store, action: &Action) -> rt::Eval<Effect> {
+            let found = self.found(store, action)?;
+            Ok(Effect {
+                found: found.clone(),
+                size: (self.total_size)(&found)?,
+                changed: {
+                    let action_2 = action;
+                    let found_2 = &found;
+                    let revision = rt::lazy(|| -> rt::Eval<i64> {
+                        rt::add(self.revision(store)?, 1)
+                    });
+                    if action_2.op() == ActionOp::Put {
+                        let before = self.lookup(found_2, action_2.key()?);
+                        rt::single(
+                            action_2.key()?,
+                            &Change {
+                                before: before.clone(),
+                                after: self.written(action_2, &before, revision.clone()?)?,
+                            },
+                        )
+                    } else if action_2.op() == ActionOp::Delete
+                        || action_2.op() == ActionOp::Revoke
+                        || action_2.op() == ActionOp::Expire
+                    {
+                        rt::function(
+                            &rt::domain(found_2),
+                            |key| -> rt::Eval<Change> {
+                                Ok(Change {
+                                    before: found_2.at(key)?.clone(),
+                                    after: self.absent(),
+                                })
+                            },
+                        )?
+                    } else {
+                        rt::function(
+                            &rt::Set::<Blob>::new(),
+                            |key| Ok(Change {
+                                before: self.absent(),
+                                after: self.absent(),
+                            }),
+                        )?
+                    }
+                },
+            })
+        }
+
         /// The current contents of the keys that `action` reads or changes.
         ///
-        /// `Found`, store.tla:104
+        /// `Found`, store.tla:217
         pub fn found(
             &self,
             store: &Store,
             action: &Action,
-        ) -> rt::Eval<rt::Function<rt::Str, Content>> {
+        ) -> rt::Eval<rt::Function<Blob, Content>> {
             Ok(
                 if action.op() == ActionOp::Put {
                     self.selected(&store.keys, action.key()?, action.key()?)?
@@ -1019,112 +2113,220 @@ mod model {
             )
         }
 
-        /// The keys in the half-open range from `from` to `to`, or the single key `from` if the two are equal.
-        ///
-        /// `Selected`, store.tla:48
-        pub fn selected(
-            &self,
-            keys: &rt::Function<rt::Str, Content>,
-            from: &rt::Str,
-            to: &rt::Str,
-        ) -> rt::Eval<rt::Function<rt::Str, Content>> {
-            Ok(
-                if *from == *to {
-                    let content = self.lookup(keys, from);
-                    if content.version == 0 {
-                        self.nothing()?
-                    } else {
-                        rt::single(from, &content)
-                    }
-                } else {
-                    (self.between)(keys, from, to)?
-                },
-            )
-        }
-
-        /// `Nothing == [key \in {} |-> Absent]`, store.tla:32
-        pub fn nothing(&self) -> rt::Eval<rt::Function<rt::Str, Content>> {
-            rt::function(&rt::Set::<rt::Str>::new(), |key| Ok(self.absent()))
-        }
-
-        /// The new contents of the keys that `action` changes. A deleted key maps to `Absent`.
-        ///
-        /// `Written`, store.tla:111
+        /// `Written`, store.tla:223
         pub fn written(
             &self,
             action: &Action,
-            found: &rt::Function<rt::Str, Content>,
+            before: &Content,
             revision: i64,
-        ) -> rt::Eval<rt::Function<rt::Str, Content>> {
-            let before = rt::lazy(|| -> rt::Eval<Content> {
-                Ok(self.lookup(found, action.key()?))
-            });
+        ) -> rt::Eval<Content> {
+            let keeps_value = *action.keeps_value()? && before.version > 0;
+            Ok(Content {
+                value: if keeps_value {
+                    before.value.clone()
+                } else {
+                    action.value()?.clone()
+                },
+                size: if keeps_value { before.size } else { *action.size()? },
+                lease: if *action.keeps_lease()? {
+                    before.lease
+                } else {
+                    *action.lease()?
+                },
+                version: rt::add(before.version, 1)?,
+                created: if before.version == 0 { revision } else { before.created },
+                modified: revision,
+            })
+        }
+
+        /// The result of an action: the number of keys that it found, and their previous contents if it reports them.
+        ///
+        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:336
+        pub fn no_result(&self) -> rt::Eval<ActionResult> {
+            Ok(ActionResult {
+                count: 0,
+                found: self.nothing()?,
+            })
+        }
+
+        /// The store after `action`.
+        ///
+        /// `Applied`, store.tla:302
+        pub fn applied(
+            &self,
+            store: Store,
+            action: &Action,
+            effect: &Effect,
+            released: bool,
+        ) -> rt::Eval<Store> {
             Ok(
                 if action.op() == ActionOp::Put {
-                    rt::single(
-                        action.key()?,
-                        &Content {
-                            value: action.value()?.clone(),
-                            version: rt::add(rt::needed(&before)?.version, 1)?,
-                            created: if rt::needed(&before)?.version == 0 {
-                                revision
-                            } else {
-                                rt::needed(&before)?.created
-                            },
-                            modified: revision,
-                            lease: *action.lease()?,
+                    self.stored(store, action.key()?, effect.changed.at(action.key()?)?)?
+                } else if action.op() == ActionOp::Delete {
+                    self.removed(
+                        Store {
+                            leases: self.detached(&store.leases, effect)?,
+                            ..store
                         },
-                    )
-                } else if action.op() == ActionOp::Delete
-                    || action.op() == ActionOp::Revoke || action.op() == ActionOp::Expire
+                        effect,
+                    )?
+                } else if action.op() == ActionOp::Revoke
+                    || action.op() == ActionOp::Expire
                 {
-                    rt::function(&rt::domain(found), |key| Ok(self.absent()))?
+                    self.removed(
+                        Store {
+                            leases: self
+                                .without(
+                                    store.leases,
+                                    &rt::Set::<i64>::from([*action.lease()?]),
+                                ),
+                            ..store
+                        },
+                        effect,
+                    )?
+                } else if action.op() == ActionOp::Grant {
+                    let grant = if released { 0 } else { rt::add(store.serial, 1)? };
+                    let lease = Lease {
+                        ttl: *action.ttl()?,
+                        renewals: 0,
+                        grant,
+                        keys: rt::Set::<Blob>::new(),
+                    };
+                    Store {
+                        leases: rt::with_entry(*action.lease()?, lease, store.leases),
+                        serial: if released { store.serial } else { grant },
+                        ..store
+                    }
+                } else if action.op() == ActionOp::Renew {
+                    let mut changed_2 = store;
+                    changed_2.leases.at_mut(action.lease()?)?.renewals = rt::add(
+                        changed_2.leases.at(action.lease()?)?.renewals,
+                        1,
+                    )?;
+                    changed_2
+                } else if action.op() == ActionOp::Compact {
+                    self.forget(
+                        store.clone(),
+                        rt::subtract(*action.revision()?, store.compacted)?,
+                        released,
+                    )?
+                } else if action.op() == ActionOp::SetMeta {
+                    Store {
+                        meta: rt::with_entry(
+                            action.name()?.clone(),
+                            Meta {
+                                version: rt::add(store.serial, 1)?,
+                                value: action.value()?.clone(),
+                            },
+                            store.meta,
+                        ),
+                        serial: rt::add(store.serial, 1)?,
+                        ..store
+                    }
+                } else if action.op() == ActionOp::DeleteMeta {
+                    Store {
+                        meta: self
+                            .without2(
+                                store.meta,
+                                &rt::Set::<rt::Str>::from([action.name()?.clone()]),
+                            ),
+                        ..store
+                    }
+                } else if action.op() == ActionOp::Configure {
+                    Store {
+                        history_limit: *action.history()?,
+                        quota: *action.quota()?,
+                        ..store
+                    }
                 } else {
-                    self.nothing()?
+                    store
                 },
             )
         }
 
-        /// The leases after a write: each written key is detached from its old lease and attached to its new one.
-        ///
-        /// `Attached`, store.tla:125
-        pub fn attached(
+        /// `Stored`, store.tla:258
+        pub fn stored(
+            &self,
+            store: Store,
+            key: &Blob,
+            change: &Change,
+        ) -> rt::Eval<Store> {
+            Ok(Store {
+                keys: rt::with_entry(key.clone(), change.after.clone(), store.keys),
+                leases: if change.before.lease == change.after.lease {
+                    store.leases
+                } else {
+                    self.moved(
+                        store.leases,
+                        key,
+                        change.before.lease,
+                        change.after.lease,
+                    )?
+                },
+                live: rt::add(
+                    store.live,
+                    rt::subtract(change.after.size, change.before.size)?,
+                )?,
+                ..store
+            })
+        }
+
+        /// `Moved`, store.tla:254
+        pub fn moved(
+            &self,
+            leases: rt::Function<i64, Lease>,
+            key: &Blob,
+            from: i64,
+            to: i64,
+        ) -> rt::Eval<rt::Function<i64, Lease>> {
+            let detached = if from == 0 {
+                leases
+            } else {
+                let mut changed_2 = leases;
+                changed_2.at_mut(&from)?.keys = rt::difference(
+                    &changed_2.at(&from)?.keys,
+                    &rt::Set::<Blob>::from([key.clone()]),
+                );
+                changed_2
+            };
+            Ok(
+                if to == 0 {
+                    detached
+                } else {
+                    let mut changed_2 = detached;
+                    changed_2.at_mut(&to)?.keys = rt::union(
+                        &changed_2.at(&to)?.keys,
+                        &rt::Set::<Blob>::from([key.clone()]),
+                    );
+                    changed_2
+                },
+            )
+        }
+
+        /// `Detached`, store.tla:248
+        pub fn detached(
             &self,
             leases: &rt::Function<i64, Lease>,
-            found: &rt::Function<rt::Str, Content>,
-            written: &rt::Function<rt::Str, Content>,
+            effect: &Effect,
         ) -> rt::Eval<rt::Function<i64, Lease>> {
-            let keys = rt::domain(written);
-            let concerned = rt::lazy(|| -> rt::Eval<rt::Set<i64>> {
-                Ok(
-                    rt::difference(
-                        &rt::union(
-                            &rt::map(&keys, |key| Ok(self.lookup(found, key).lease))?,
-                            &rt::map(
-                                &keys,
-                                |key| -> rt::Eval<i64> { Ok(written.at(key)?.lease) },
-                            )?,
-                        ),
-                        &rt::Set::<i64>::from([0]),
-                    ),
-                )
-            });
             Ok(
-                if leases.is_empty() || rt::needed(&concerned)?.is_empty() {
+                if leases.is_empty() {
                     leases.clone()
                 } else {
+                    let keys = rt::domain(&effect.found);
+                    let concerned = rt::difference(
+                        &rt::map(
+                            &keys,
+                            |key| -> rt::Eval<i64> { Ok(effect.found.at(key)?.lease) },
+                        )?,
+                        &rt::Set::<i64>::from([0]),
+                    );
                     rt::merge(
                         rt::function(
-                            rt::needed(&concerned)?,
+                            &concerned,
                             |lease| -> rt::Eval<Lease> {
                                 let mut changed_2 = leases.at(lease)?.clone();
-                                changed_2.keys = rt::union(
-                                    &rt::difference(&changed_2.keys, &keys),
-                                    &rt::filter(
-                                        &keys,
-                                        |key| Ok(written.at(key)?.lease == *lease),
-                                    )?,
-                                );
+                                changed_2.keys = rt::difference(&changed_2.keys, &keys);
                                 Ok(changed_2)
                             },
                         )?,
@@ -1134,70 +2336,309 @@ mod model {
             )
         }
 
-        /// `Leases`, store.tla:133
-        pub fn leases(
-            &self,
-            leases: rt::Function<i64, Lease>,
-            action: &Action,
-        ) -> rt::Eval<rt::Function<i64, Lease>> {
-            Ok(
-                if action.op() == ActionOp::Grant {
-                    rt::with_entry(
-                        *action.lease()?,
-                        Lease {
-                            ttl: *action.ttl()?,
-                            renewals: 0,
-                            keys: rt::Set::<rt::Str>::new(),
-                        },
-                        leases,
-                    )
-                } else if action.op() == ActionOp::Renew {
-                    let mut changed_2 = leases;
-                    changed_2.at_mut(action.lease()?)?.renewals = rt::add(
-                        changed_2.at(action.lease()?)?.renewals,
-                        1,
-                    )?;
-                    changed_2
-                } else if action.op() == ActionOp::Revoke
-                    || action.op() == ActionOp::Expire
-                {
-                    rt::without(leases, &rt::Set::<i64>::from([*action.lease()?]))
-                } else {
-                    leases
-                },
-            )
-        }
-
-        /// The store's keys after `action`, which either writes keys or deletes them.
-        ///
-        /// `Updated`, store.tla:121
-        pub fn updated(
-            &self,
-            keys: rt::Function<rt::Str, Content>,
-            action: &Action,
-            written: rt::Function<rt::Str, Content>,
-        ) -> rt::Function<rt::Str, Content> {
-            if let Action::Put { .. } = action {
-                rt::merge(written, keys)
-            } else {
-                rt::without(keys, &rt::domain(&written))
-            }
-        }
-
-        /// `Forget`, store.tla:139
-        pub fn forget(&self, store: Store, revision: i64) -> rt::Eval<Store> {
+        /// `Removed`, store.tla:268
+        pub fn removed(&self, store: Store, effect: &Effect) -> rt::Eval<Store> {
+            let keys = rt::domain(&effect.found);
+            let large = rt::filter(
+                &keys,
+                |key| Ok(effect.found.at(key)?.size > SMALL_CONTENT),
+            )?;
             Ok(Store {
-                compacted: revision,
+                keys: self
+                    .without3(
+                        rt::merge(
+                            rt::function(&large, |key| Ok(self.absent()))?,
+                            store.keys,
+                        ),
+                        &keys,
+                    ),
+                live: rt::subtract(store.live, effect.size)?,
+                ..store
+            })
+        }
+
+        /// Compacts the `count` oldest revisions of the history, at least one.
+        ///
+        /// `Forget`, store.tla:292
+        pub fn forget(
+            &self,
+            store: Store,
+            count: i64,
+            released: bool,
+        ) -> rt::Eval<Store> {
+            let steps = if released {
+                rt::Seq::<rt::Function<Blob, Change>>::new()
+            } else {
+                store.history.at(count)?.steps.clone()
+            };
+            Ok(Store {
+                compacted: rt::add(store.compacted, count)?,
+                boundary: Delta {
+                    steps: rt::seq_function(
+                        &rt::range(1, rt::len(&steps))?,
+                        |i| -> rt::Eval<rt::Function<Blob, Change>> {
+                            self.without_past(steps.at(*i)?)
+                        },
+                    )?,
+                    size: 0,
+                },
+                discarded: if released
+                    || rt::subtract(rt::len(&store.history), count)? > MAX_DISCARDED
+                {
+                    rt::Seq::<Delta>::new()
+                } else {
+                    self.recent(
+                        &rt::concat(
+                            store.discarded,
+                            &rt::sub_seq(&store.history, 1, count)?,
+                        ),
+                    )?
+                },
+                past: rt::subtract(
+                    store.past,
+                    self.history_size(&store.history, 1, count)?,
+                )?,
                 history: rt::sub_seq(
                     &store.history,
-                    rt::add(rt::subtract(revision, store.compacted)?, 1)?,
+                    rt::add(count, 1)?,
                     rt::len(&store.history),
                 )?,
                 ..store
             })
         }
 
-        /// `Remember`, store.tla:200
+        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:278
+        pub fn without_past(
+            &self,
+            step: &rt::Function<Blob, Change>,
+        ) -> rt::Eval<rt::Function<Blob, Change>> {
+            rt::function(
+                &rt::domain(step),
+                |key| -> rt::Eval<Change> {
+                    Ok(Change {
+                        before: self.absent(),
+                        after: step.at(key)?.after.clone(),
+                    })
+                },
+            )
+        }
+
+        /// `Recent`, store.tla:285
+        pub fn recent(&self, deltas: &rt::Seq<Delta>) -> rt::Eval<rt::Seq<Delta>> {
+            let _descent = rt::descend("Recent")?;
+            Ok(
+                if deltas.is_empty() {
+                    deltas.clone()
+                } else if rt::len(deltas) > MAX_DISCARDED {
+                    self.recent(
+                        &rt::sub_seq(
+                            deltas,
+                            rt::add(rt::subtract(rt::len(deltas), MAX_DISCARDED)?, 1)?,
+                            rt::len(deltas),
+                        )?,
+                    )?
+                } else if self.history_size(deltas, 1, rt::len(deltas))?
+                    <= MAX_DISCARDED_SIZE
+                {
+                    deltas.clone()
+                } else {
+                    self.recent(
+                        &rt::sub_seq(
+                            deltas,
+                            rt::add(self.middle(1, rt::len(deltas))?, 1)?,
+                            rt::len(deltas),
+                        )?,
+                    )?
+                },
+            )
+        }
+
+        /// `HistorySize`, store.tla:274
+        pub fn history_size(
+            &self,
+            deltas: &rt::Seq<Delta>,
+            from: i64,
+            to: i64,
+        ) -> rt::Eval<i64> {
+            let _descent = rt::descend("HistorySize")?;
+            Ok(
+                if from == to {
+                    deltas.at(from)?.size
+                } else {
+                    rt::add(
+                        self.history_size(deltas, from, self.middle(from, to)?)?,
+                        self
+                            .history_size(
+                                deltas,
+                                rt::add(self.middle(from, to)?, 1)?,
+                                to,
+                            )?,
+                    )?
+                },
+            )
+        }
+
+        /// The revision `delta` with the changes of one more action. A `released` command has a single step, with each key's
+        /// content before the first action and after the last.
+        ///
+        /// `Extended`, store.tla:321
+        pub fn extended(
+            &self,
+            delta: Delta,
+            effect: &Effect,
+            released: bool,
+        ) -> rt::Eval<Delta> {
+            Ok(
+                if effect.changed.is_empty() {
+                    delta
+                } else if released && !delta.steps.is_empty() {
+                    let earlier = delta.steps.at(1)?.clone();
+                    let changed = effect.changed.clone();
+                    let all = rt::merge(
+                        rt::function(
+                            &rt::domain(&changed),
+                            |key| -> rt::Eval<Change> {
+                                Ok(
+                                    if earlier.get(key).is_some() {
+                                        Change {
+                                            after: changed.at(key)?.after.clone(),
+                                            ..earlier.at(key)?.clone()
+                                        }
+                                    } else {
+                                        changed.at(key)?.clone()
+                                    },
+                                )
+                            },
+                        )?,
+                        &earlier,
+                    );
+                    Delta {
+                        steps: rt::Seq::<
+                            rt::Function<Blob, Change>,
+                        >::from([all.clone()]),
+                        size: (self
+                            .total_size)(
+                            &rt::function(
+                                &rt::domain(&all),
+                                |key| -> rt::Eval<Content> {
+                                    Ok(all.at(key)?.before.clone())
+                                },
+                            )?,
+                        )?,
+                    }
+                } else {
+                    Delta {
+                        steps: rt::append(delta.steps, &effect.changed),
+                        size: rt::add(delta.size, effect.size)?,
+                    }
+                },
+            )
+        }
+
+        /// Trims the history in small batches, which costs less than one revision at a time and keeps each pause short.
+        ///
+        /// `Trimmed`, store.tla:357
+        pub fn trimmed(&self, store: Store, released: bool) -> rt::Eval<Store> {
+            let excess = rt::subtract(rt::len(&store.history), store.history_limit)?;
+            Ok(
+                if excess > rt::divide(store.history_limit, 16)?
+                    && store.history_limit != self.unchecked()?
+                {
+                    self.forget(store, excess, released)?
+                } else {
+                    store
+                },
+            )
+        }
+
+        /// Accounts for an outcome of `size` bytes. Two outcomes can leave for each that arrives, so an excess shrinks.
+        ///
+        /// `Weighed`, store.tla:438
+        pub fn weighed(
+            &self,
+            machine: Machine,
+            index: i64,
+            request: &Request,
+            size: i64,
+        ) -> rt::Eval<Machine> {
+            let lighter = self.lightened(self.lightened(machine, index)?, index)?;
+            Ok(
+                if size <= SMALL_OUTCOME {
+                    lighter
+                } else {
+                    Machine {
+                        bulk: rt::add(lighter.bulk, size)?,
+                        bulky: rt::append(
+                            lighter.bulky,
+                            &LargeOutcome {
+                                client: request.client,
+                                number: request.number,
+                                index,
+                                size,
+                            },
+                        ),
+                        ..lighter
+                    }
+                },
+            )
+        }
+
+        /// Discards the results of the oldest large outcome, if that is due.
+        ///
+        /// `Lightened`, store.tla:429
+        pub fn lightened(&self, machine: Machine, index: i64) -> rt::Eval<Machine> {
+            Ok(
+                if machine.bulk > MAX_BULK
+                    && rt::add(rt::head(&machine.bulky)?.index, GRACE)? < index
+                {
+                    let large_outcome = rt::head(&machine.bulky)?;
+                    Machine {
+                        bulky: rt::tail(machine.bulky)?,
+                        bulk: rt::subtract(machine.bulk, large_outcome.size)?,
+                        younger: self
+                            .stripped(
+                                machine.younger,
+                                large_outcome.client,
+                                large_outcome.number,
+                            )?,
+                        older: self
+                            .stripped(
+                                machine.older,
+                                large_outcome.client,
+                                large_outcome.number,
+                            )?,
+                        ..machine
+                    }
+                } else {
+                    machine
+                },
+            )
+        }
+
+        /// `Stripped`, store.tla:423
+        pub fn stripped(
+            &self,
+            sessions: rt::Function<i64, Session>,
+            client: i64,
+            number: i64,
+        ) -> rt::Eval<rt::Function<i64, Session>> {
+            Ok(
+                if sessions.get(&client).is_some()
+                    && sessions.at(&client)?.number == number
+                {
+                    let mut changed_2 = sessions;
+                    changed_2.at_mut(&client)?.outcome = Outcome {
+                        failure: Failure::Evicted,
+                        ..self.no_outcome()
+                    };
+                    changed_2
+                } else {
+                    sessions
+                },
+            )
+        }
+
+        /// `Remember`, store.tla:411
         pub fn remember(
             &self,
             machine: Machine,
@@ -1223,12 +2664,7 @@ mod model {
             }
         }
 
-        /// `HasRequest(entry) == entry.request.client # Nobody`, raftkv.tla:113
-        pub fn has_request(&self, entry: &Entry) -> bool {
-            entry.request.client != NOBODY
-        }
-
-        /// `AnswerFor`, raftkv.tla:118
+        /// `AnswerFor`, raftkv.tla:233
         pub fn answer_for(
             &self,
             machine: &Machine,
@@ -1252,7 +2688,24 @@ mod model {
             }
         }
 
-        /// `ReadFor`, raftkv.tla:125
+        /// The server among `servers` that has reached the greatest index.
+        ///
+        /// `Best(reached, servers) == CHOOSE s \in servers : \A other \in servers : reached[other] <= reached[s]`, raftkv.tla:144
+        pub fn best(
+            &self,
+            reached: &rt::Function<i64, i64>,
+            servers: &rt::Set<i64>,
+        ) -> rt::Eval<i64> {
+            rt::choose(
+                servers,
+                |s| rt::for_all(
+                    servers,
+                    |other| Ok(*reached.at(other)? <= *reached.at(s)?),
+                ),
+            )
+        }
+
+        /// `ReadFor`, raftkv.tla:240
         pub fn read_for(
             &self,
             machine: Machine,
@@ -1267,18 +2720,19 @@ mod model {
             })
         }
 
-        /// `NoSnapshot == [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, members |-> Servers]`, raftkv.tla:104
+        /// `NoSnapshot`, raftkv.tla:209
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
                 machine: self.new_machine()?,
                 from: 0,
                 term: 0,
-                members: self.servers()?,
+                end: 0,
+                configuration: self.no_configuration()?,
             })
         }
 
-        /// `NewMachine`, store.tla:192
+        /// `NewMachine`, store.tla:402
         pub fn new_machine(&self) -> rt::Eval<Machine> {
             Ok(Machine {
                 store: self.new_store()?,
@@ -1286,12 +2740,19 @@ mod model {
                 older: self.no_sessions()?,
                 since: 0,
                 forgotten: 0,
+                bulky: rt::Seq::<LargeOutcome>::new(),
+                bulk: 0,
             })
         }
 
-        /// The store. `keys` holds the existing keys. Entry i of `history` holds the changes of revision `compacted + i`.
+        /// The store. `keys` holds the existing keys, and `meta` the replicated data that is not a key. Entry i of `history`
+        /// holds revision `compacted + i`, and `boundary` holds revision `compacted` without the contents that it replaced.
+        /// `discarded` holds a few revisions up to `compacted`, for the watches that are running: a server may apply a revision
+        /// and its compaction before it notifies them.
+        /// `serial` numbers the grants of leases and the versions in `meta`. `live` is the size of the existing keys, and `past`
+        /// that of the history. At least `historyLimit` revisions are retained, unless a client compacts them.
         ///
-        /// `NewStore`, store.tla:59
+        /// `NewStore`, store.tla:113
         pub fn new_store(&self) -> rt::Eval<Store> {
             Ok(Store {
                 keys: self.nothing()?,
@@ -1300,19 +2761,35 @@ mod model {
                     |lease| Ok(Lease {
                         ttl: 0,
                         renewals: 0,
-                        keys: rt::Set::<rt::Str>::new(),
+                        grant: 0,
+                        keys: rt::Set::<Blob>::new(),
                     }),
                 )?,
+                meta: rt::function(
+                    &rt::Set::<rt::Str>::new(),
+                    |name| Ok(Meta {
+                        version: 0,
+                        value: self.no_blob.clone(),
+                    }),
+                )?,
+                serial: 0,
                 compacted: 1,
-                history: rt::Seq::<rt::Function<rt::Str, Change>>::new(),
+                history: rt::Seq::<Delta>::new(),
+                boundary: self.no_delta(),
+                discarded: rt::Seq::<Delta>::new(),
+                live: 0,
+                past: 0,
+                history_limit: self.history,
+                quota: self.unchecked()?,
             })
         }
 
         /// The state machine: the store, and a session table with each client's last request number and outcome. The table has
         /// two generations. When the younger one is full, the older one is evicted. `since` is the log index at which the
-        /// younger one began. A command applied before index `forgotten` may belong to an evicted session.
+        /// younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
+        /// large outcomes from the oldest on, and `bulk` is the sum of their sizes.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:191
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:401
         pub fn no_sessions(&self) -> rt::Eval<rt::Function<i64, Session>> {
             rt::function(
                 &rt::Set::<i64>::new(),
@@ -1322,25 +2799,83 @@ mod model {
                 }),
             )
         }
+
+        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        pub fn without(
+            &self,
+            f: rt::Function<i64, Lease>,
+            keys: &rt::Set<i64>,
+        ) -> rt::Function<i64, Lease> {
+            rt::without(f, keys)
+        }
+
+        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        pub fn without2(
+            &self,
+            f: rt::Function<rt::Str, Meta>,
+            keys: &rt::Set<rt::Str>,
+        ) -> rt::Function<rt::Str, Meta> {
+            rt::without(f, keys)
+        }
+
+        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        pub fn without3(
+            &self,
+            f: rt::Function<Blob, Content>,
+            keys: &rt::Set<Blob>,
+        ) -> rt::Function<Blob, Content> {
+            rt::without(f, keys)
+        }
     }
     rt::identity!(Constants(
-        history, sessions, num_servers, num_clients, pre_vote, lease_reads, window, batch, keep,
-        asking, keys, values, rounds, capacity, lossy, timeouts, heartbeats, impatience, crashes,
-        changes, transfers
+        blob, no_blob, history, sessions, num_servers, num_clients, pre_vote, lease_reads, window,
+        batch, keep, window_bytes, batch_bytes, keep_bytes, asking, keys, values, rounds, capacity,
+        lossy, timeouts, heartbeats, impatience, crashes, changes, transfers, checks, losses, wipes,
+        founders, founded, forwarding, operations, beats
     ));
+
+    /// A record `[cluster, disk, message, yourDisk, yourIndex]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Envelope {
+        #[serde(deserialize_with = "rt::field_of::<Envelope, _, _>")]
+        pub cluster: i64,
+        pub disk: i64,
+        pub message: Message,
+        pub your_disk: i64,
+        pub your_index: i64,
+    }
+    rt::record!(Envelope {
+        cluster = "cluster",
+        disk = "disk",
+        message = "message",
+        your_disk = "yourDisk",
+        your_index = "yourIndex"
+    });
 
     /// A record with several possible shapes, distinguished by the field `kind`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub enum Message {
         /// `[from, kind, term]`
-        TimeoutNow {
+        Hello {
             #[serde(deserialize_with = "rt::field_of::<Message, _, _>")]
             from: i64,
             term: i64,
         },
+        /// `[from, kind, term]`
+        TimeoutNow { from: i64, term: i64 },
+        /// `[batch, from, kind, term]`
+        Forward { batch: rt::Seq<Submission>, from: i64, term: i64 },
+        /// `[configuration, from, kind, term]`
+        Standing { configuration: Configuration, from: i64, term: i64 },
+        /// `[from, kind, order, term]`
+        Propose { from: i64, order: Order, term: i64 },
         /// `[ballot, from, granted, kind, term]`
         Vote { ballot: i64, from: i64, granted: bool, term: i64 },
+        /// `[from, index, kind, requests, term]`
+        Committed { from: i64, index: i64, requests: rt::Seq<Request>, term: i64 },
         /// `[from, kind, round, snapshot, term]`
         InstallSnapshot { from: i64, round: i64, snapshot: Snapshot, term: i64 },
         /// `[fits, from, index, kind, round, term]`
@@ -1354,11 +2889,12 @@ mod model {
             last_term: i64,
             term: i64,
         },
-        /// `[commit, entries, from, kind, previous, previousTerm, round, term]`
+        /// `[commit, entries, from, held, kind, previous, previousTerm, round, term]`
         AppendEntries {
             commit: i64,
             entries: rt::Seq<Entry>,
             from: i64,
+            held: rt::Function<i64, i64>,
             previous: i64,
             previous_term: i64,
             round: i64,
@@ -1368,25 +2904,33 @@ mod model {
 
     impl Message {
         rt::some_field!(ballot, ballot_mut, i64, "ballot", Vote | RequestVote);
+        rt::some_field!(batch, batch_mut, rt::Seq<Submission>, "batch", Forward);
         rt::some_field!(commit, commit_mut, i64, "commit", AppendEntries);
+        rt::some_field!(configuration, configuration_mut, Configuration, "configuration", Standing);
         rt::some_field!(entries, entries_mut, rt::Seq<Entry>, "entries", AppendEntries);
         rt::some_field!(fits, fits_mut, bool, "fits", Appended);
         rt::field!(
             from,
             from_mut,
             i64,
-            TimeoutNow | Vote | InstallSnapshot | Appended | RequestVote | AppendEntries
+            Hello | TimeoutNow | Forward | Standing | Propose | Vote | Committed | InstallSnapshot | Appended | RequestVote | AppendEntries
         );
         rt::some_field!(granted, granted_mut, bool, "granted", Vote);
+        rt::some_field!(held, held_mut, rt::Function<i64, i64>, "held", AppendEntries);
         rt::some_field!(in_spite, in_spite_mut, bool, "inSpite", RequestVote);
-        rt::some_field!(index, index_mut, i64, "index", Appended);
+        rt::some_field!(index, index_mut, i64, "index", Committed | Appended);
 
         /// Returns the tag field `kind`, which identifies the variant.
         #[must_use]
         pub fn kind(&self) -> MessageKind {
             match self {
+                Self::Hello { .. } => MessageKind::Hello,
                 Self::TimeoutNow { .. } => MessageKind::TimeoutNow,
+                Self::Forward { .. } => MessageKind::Forward,
+                Self::Standing { .. } => MessageKind::Standing,
+                Self::Propose { .. } => MessageKind::Propose,
                 Self::Vote { .. } => MessageKind::Vote,
+                Self::Committed { .. } => MessageKind::Committed,
                 Self::InstallSnapshot { .. } => MessageKind::InstallSnapshot,
                 Self::Appended { .. } => MessageKind::Appended,
                 Self::RequestVote { .. } => MessageKind::RequestVote,
@@ -1395,21 +2939,32 @@ mod model {
         }
         rt::some_field!(last, last_mut, i64, "last", RequestVote);
         rt::some_field!(last_term, last_term_mut, i64, "lastTerm", RequestVote);
+        rt::some_field!(order, order_mut, Order, "order", Propose);
         rt::some_field!(previous, previous_mut, i64, "previous", AppendEntries);
         rt::some_field!(previous_term, previous_term_mut, i64, "previousTerm", AppendEntries);
+        rt::some_field!(requests, requests_mut, rt::Seq<Request>, "requests", Committed);
         rt::some_field!(round, round_mut, i64, "round", InstallSnapshot | Appended | AppendEntries);
         rt::some_field!(snapshot, snapshot_mut, Snapshot, "snapshot", InstallSnapshot);
         rt::field!(
             term,
             term_mut,
             i64,
-            TimeoutNow | Vote | InstallSnapshot | Appended | RequestVote | AppendEntries
+            Hello | TimeoutNow | Forward | Standing | Propose | Vote | Committed | InstallSnapshot | Appended | RequestVote | AppendEntries
         );
     }
     rt::shapes!(Message {
+        Hello { from = "from", term = "term" } with "kind" = MessageKind::Hello,
         TimeoutNow { from = "from", term = "term" } with "kind" = MessageKind::TimeoutNow,
+        Forward { batch = "batch", from = "from", term = "term" }
+            with "kind" = MessageKind::Forward,
+        Standing { configuration = "configuration", from = "from", term = "term" }
+            with "kind" = MessageKind::Standing,
+        Propose { from = "from", order = "order", term = "term" }
+            with "kind" = MessageKind::Propose,
         Vote { ballot = "ballot", from = "from", granted = "granted", term = "term" }
             with "kind" = MessageKind::Vote,
+        Committed { from = "from", index = "index", requests = "requests", term = "term" }
+            with "kind" = MessageKind::Committed,
         InstallSnapshot { from = "from", round = "round", snapshot = "snapshot", term = "term" }
             with "kind" = MessageKind::InstallSnapshot,
         Appended { fits = "fits", from = "from", index = "index", round = "round", term = "term" }
@@ -1426,6 +2981,7 @@ mod model {
             commit = "commit",
             entries = "entries",
             from = "from",
+            held = "held",
             previous = "previous",
             previous_term = "previousTerm",
             round = "round",
@@ -1433,17 +2989,17 @@ mod model {
         } with "kind" = MessageKind::AppendEntries
     });
 
-    /// A record `[members, request, term]`.
+    /// A record `[end, forwards, request]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
-    pub struct Entry {
-        #[serde(deserialize_with = "rt::field_of::<Entry, _, _>")]
-        pub members: rt::Set<i64>,
+    pub struct Submission {
+        #[serde(deserialize_with = "rt::field_of::<Submission, _, _>")]
+        pub end: i64,
+        pub forwards: bool,
         pub request: Request,
-        pub term: i64,
     }
-    rt::record!(Entry { members = "members", request = "request", term = "term" });
+    rt::record!(Submission { end = "end", forwards = "forwards", request = "request" });
 
     /// A record `[client, command, number, seen]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -1463,128 +3019,283 @@ mod model {
         seen = "seen"
     });
 
-    /// A record `[conditions, otherwise, reads, then]`.
+    /// A record `[conditions, guards, nested, otherwise, reads, released, size, then]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Command {
         #[serde(deserialize_with = "rt::field_of::<Command, _, _>")]
         pub conditions: rt::Seq<Condition>,
+        pub guards: rt::Seq<Guard>,
+        pub nested: rt::Seq<Transaction>,
         pub otherwise: rt::Seq<Action>,
         pub reads: bool,
+        pub released: bool,
+        pub size: i64,
         pub then: rt::Seq<Action>,
     }
     rt::record!(Command {
         conditions = "conditions",
+        guards = "guards",
+        nested = "nested",
         otherwise = "otherwise",
         reads = "reads",
+        released = "released",
+        size = "size",
         then = "then"
     });
 
-    /// A record `[key, number, part, relation, value]`.
+    /// A record `[from, number, part, relation, to, value]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Condition {
         #[serde(deserialize_with = "rt::field_of::<Condition, _, _>")]
-        pub key: rt::Str,
+        pub from: Blob,
         pub number: i64,
         pub part: ConditionPart,
         pub relation: ConditionRelation,
-        pub value: rt::Str,
+        pub to: Blob,
+        pub value: Blob,
     }
     rt::record!(Condition {
-        key = "key",
+        from = "from",
         number = "number",
         part = "part",
         relation = "relation",
+        to = "to",
         value = "value"
     });
+
+    /// A record `[name, version]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Guard {
+        #[serde(deserialize_with = "rt::field_of::<Guard, _, _>")]
+        pub name: rt::Str,
+        pub version: i64,
+    }
+    rt::record!(Guard { name = "name", version = "version" });
+
+    /// A record `[conditions, otherwise, then]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Transaction {
+        #[serde(deserialize_with = "rt::field_of::<Transaction, _, _>")]
+        pub conditions: rt::Seq<Condition>,
+        pub otherwise: rt::Seq<Action>,
+        pub then: rt::Seq<Action>,
+    }
+    rt::record!(Transaction { conditions = "conditions", otherwise = "otherwise", then = "then" });
 
     /// A record with several possible shapes, distinguished by the field `op`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub enum Action {
+        /// `[index, op]`
+        Nest { #[serde(deserialize_with = "rt::field_of::<Action, _, _>")] index: i64 },
         /// `[lease, op]`
-        Renew { #[serde(deserialize_with = "rt::field_of::<Action, _, _>")] lease: i64 },
+        Renew { lease: i64 },
         /// `[lease, op]`
         Revoke { lease: i64 },
         /// `[op, revision]`
         Compact { revision: i64 },
+        /// `[op, revision]`
+        Require { revision: i64 },
         /// `[from, op, to]`
-        Delete { from: rt::Str, to: rt::Str },
-        /// `[from, op, to]`
-        Get { from: rt::Str, to: rt::Str },
-        /// `[lease, op, renewals]`
-        Expire { lease: i64, renewals: i64 },
+        Get { from: Blob, to: Blob },
+        /// `[history, op, quota]`
+        Configure { history: i64, quota: i64 },
         /// `[lease, op, ttl]`
         Grant { lease: i64, ttl: i64 },
-        /// `[key, lease, op, value]`
-        Put { key: rt::Str, lease: i64, value: rt::Str },
+        /// `[name, op, version]`
+        DeleteMeta { name: rt::Str, version: i64 },
+        /// `[from, op, reports, to]`
+        Delete { from: Blob, reports: bool, to: Blob },
+        /// `[grant, lease, op, renewals]`
+        Expire { grant: i64, lease: i64, renewals: i64 },
+        /// `[name, op, value, version]`
+        SetMeta { name: rt::Str, value: Blob, version: i64 },
+        /// `[keepsLease, keepsValue, key, lease, op, reports, size, value]`
+        Put {
+            keeps_lease: bool,
+            keeps_value: bool,
+            key: Blob,
+            lease: i64,
+            reports: bool,
+            size: i64,
+            value: Blob,
+        },
     }
 
     impl Action {
-        rt::some_field!(from, from_mut, rt::Str, "from", Delete | Get);
-        rt::some_field!(key, key_mut, rt::Str, "key", Put);
-        rt::some_field!(lease, lease_mut, i64, "lease", Renew | Revoke | Expire | Grant | Put);
+        rt::some_field!(from, from_mut, Blob, "from", Get | Delete);
+        rt::some_field!(grant, grant_mut, i64, "grant", Expire);
+        rt::some_field!(history, history_mut, i64, "history", Configure);
+        rt::some_field!(index, index_mut, i64, "index", Nest);
+        rt::some_field!(keeps_lease, keeps_lease_mut, bool, "keepsLease", Put);
+        rt::some_field!(keeps_value, keeps_value_mut, bool, "keepsValue", Put);
+        rt::some_field!(key, key_mut, Blob, "key", Put);
+        rt::some_field!(lease, lease_mut, i64, "lease", Renew | Revoke | Grant | Expire | Put);
+        rt::some_field!(name, name_mut, rt::Str, "name", DeleteMeta | SetMeta);
 
         /// Returns the tag field `op`, which identifies the variant.
         #[must_use]
         pub fn op(&self) -> ActionOp {
             match self {
+                Self::Nest { .. } => ActionOp::Nest,
                 Self::Renew { .. } => ActionOp::Renew,
                 Self::Revoke { .. } => ActionOp::Revoke,
                 Self::Compact { .. } => ActionOp::Compact,
-                Self::Delete { .. } => ActionOp::Delete,
+                Self::Require { .. } => ActionOp::Require,
                 Self::Get { .. } => ActionOp::Get,
-                Self::Expire { .. } => ActionOp::Expire,
+                Self::Configure { .. } => ActionOp::Configure,
                 Self::Grant { .. } => ActionOp::Grant,
+                Self::DeleteMeta { .. } => ActionOp::DeleteMeta,
+                Self::Delete { .. } => ActionOp::Delete,
+                Self::Expire { .. } => ActionOp::Expire,
+                Self::SetMeta { .. } => ActionOp::SetMeta,
                 Self::Put { .. } => ActionOp::Put,
             }
         }
+        rt::some_field!(quota, quota_mut, i64, "quota", Configure);
         rt::some_field!(renewals, renewals_mut, i64, "renewals", Expire);
-        rt::some_field!(revision, revision_mut, i64, "revision", Compact);
-        rt::some_field!(to, to_mut, rt::Str, "to", Delete | Get);
+        rt::some_field!(reports, reports_mut, bool, "reports", Delete | Put);
+        rt::some_field!(revision, revision_mut, i64, "revision", Compact | Require);
+        rt::some_field!(size, size_mut, i64, "size", Put);
+        rt::some_field!(to, to_mut, Blob, "to", Get | Delete);
         rt::some_field!(ttl, ttl_mut, i64, "ttl", Grant);
-        rt::some_field!(value, value_mut, rt::Str, "value", Put);
+        rt::some_field!(value, value_mut, Blob, "value", SetMeta | Put);
+        rt::some_field!(version, version_mut, i64, "version", DeleteMeta | SetMeta);
     }
     rt::shapes!(Action {
+        Nest { index = "index" } with "op" = ActionOp::Nest,
         Renew { lease = "lease" } with "op" = ActionOp::Renew,
         Revoke { lease = "lease" } with "op" = ActionOp::Revoke,
         Compact { revision = "revision" } with "op" = ActionOp::Compact,
-        Delete { from = "from", to = "to" } with "op" = ActionOp::Delete,
+        Require { revision = "revision" } with "op" = ActionOp::Require,
         Get { from = "from", to = "to" } with "op" = ActionOp::Get,
-        Expire { lease = "lease", renewals = "renewals" } with "op" = ActionOp::Expire,
+        Configure { history = "history", quota = "quota" } with "op" = ActionOp::Configure,
         Grant { lease = "lease", ttl = "ttl" } with "op" = ActionOp::Grant,
-        Put { key = "key", lease = "lease", value = "value" } with "op" = ActionOp::Put
+        DeleteMeta { name = "name", version = "version" } with "op" = ActionOp::DeleteMeta,
+        Delete { from = "from", reports = "reports", to = "to" } with "op" = ActionOp::Delete,
+        Expire { grant = "grant", lease = "lease", renewals = "renewals" }
+            with "op" = ActionOp::Expire,
+        SetMeta { name = "name", value = "value", version = "version" }
+            with "op" = ActionOp::SetMeta,
+        Put {
+            keeps_lease = "keepsLease",
+            keeps_value = "keepsValue",
+            key = "key",
+            lease = "lease",
+            reports = "reports",
+            size = "size",
+            value = "value"
+        } with "op" = ActionOp::Put
     });
 
-    /// A record `[from, index, machine, members, term]`.
+    /// A record `[cluster, index, members, retired, voters]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Configuration {
+        #[serde(deserialize_with = "rt::field_of::<Configuration, _, _>")]
+        pub cluster: i64,
+        pub index: i64,
+        pub members: rt::Function<i64, Member>,
+        pub retired: rt::Set<i64>,
+        pub voters: rt::Set<i64>,
+    }
+    rt::record!(Configuration {
+        cluster = "cluster",
+        index = "index",
+        members = "members",
+        retired = "retired",
+        voters = "voters"
+    });
+
+    /// A record `[details, disk, promotes]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Member {
+        #[serde(deserialize_with = "rt::field_of::<Member, _, _>")]
+        pub details: rt::Str,
+        pub disk: i64,
+        pub promotes: bool,
+    }
+    rt::record!(Member { details = "details", disk = "disk", promotes = "promotes" });
+
+    /// A record `[change, end, origin, request, term]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Entry {
+        #[serde(deserialize_with = "rt::field_of::<Entry, _, _>")]
+        pub change: rt::Seq<Configuration>,
+        pub end: i64,
+        pub origin: i64,
+        pub request: Request,
+        pub term: i64,
+    }
+    rt::record!(Entry {
+        change = "change",
+        end = "end",
+        origin = "origin",
+        request = "request",
+        term = "term"
+    });
+
+    /// A record `[base, details, operation, server]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Order {
+        #[serde(deserialize_with = "rt::field_of::<Order, _, _>")]
+        pub base: i64,
+        pub details: rt::Str,
+        pub operation: rt::Str,
+        pub server: i64,
+    }
+    rt::record!(Order {
+        base = "base",
+        details = "details",
+        operation = "operation",
+        server = "server"
+    });
+
+    /// A record `[configuration, end, from, index, machine, term]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Snapshot {
         #[serde(deserialize_with = "rt::field_of::<Snapshot, _, _>")]
+        pub configuration: Configuration,
+        pub end: i64,
         pub from: i64,
         pub index: i64,
         pub machine: Machine,
-        pub members: rt::Set<i64>,
         pub term: i64,
     }
     rt::record!(Snapshot {
+        configuration = "configuration",
+        end = "end",
         from = "from",
         index = "index",
         machine = "machine",
-        members = "members",
         term = "term"
     });
 
-    /// A record `[forgotten, older, since, store, younger]`.
+    /// A record `[bulk, bulky, forgotten, older, since, store, younger]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Machine {
         #[serde(deserialize_with = "rt::field_of::<Machine, _, _>")]
+        pub bulk: i64,
+        pub bulky: rt::Seq<LargeOutcome>,
         pub forgotten: i64,
         pub older: rt::Function<i64, Session>,
         pub since: i64,
@@ -1592,11 +3303,31 @@ mod model {
         pub younger: rt::Function<i64, Session>,
     }
     rt::record!(Machine {
+        bulk = "bulk",
+        bulky = "bulky",
         forgotten = "forgotten",
         older = "older",
         since = "since",
         store = "store",
         younger = "younger"
+    });
+
+    /// A record `[client, index, number, size]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct LargeOutcome {
+        #[serde(deserialize_with = "rt::field_of::<LargeOutcome, _, _>")]
+        pub client: i64,
+        pub index: i64,
+        pub number: i64,
+        pub size: i64,
+    }
+    rt::record!(LargeOutcome {
+        client = "client",
+        index = "index",
+        number = "number",
+        size = "size"
     });
 
     /// A record `[number, outcome]`.
@@ -1610,25 +3341,40 @@ mod model {
     }
     rt::record!(Session { number = "number", outcome = "outcome" });
 
-    /// A record `[met, possible, results, revision]`.
+    /// A record `[failure, met, nested, results, revision, size]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Outcome {
         #[serde(deserialize_with = "rt::field_of::<Outcome, _, _>")]
+        pub failure: Failure,
         pub met: bool,
-        pub possible: bool,
-        pub results: rt::Seq<rt::Function<rt::Str, Content>>,
+        pub nested: rt::Seq<bool>,
+        pub results: rt::Seq<ActionResult>,
         pub revision: i64,
+        pub size: i64,
     }
     rt::record!(Outcome {
+        failure = "failure",
         met = "met",
-        possible = "possible",
+        nested = "nested",
         results = "results",
-        revision = "revision"
+        revision = "revision",
+        size = "size"
     });
 
-    /// A record `[created, lease, modified, value, version]`.
+    /// A record `[count, found]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct ActionResult {
+        #[serde(deserialize_with = "rt::field_of::<ActionResult, _, _>")]
+        pub count: i64,
+        pub found: rt::Function<Blob, Content>,
+    }
+    rt::record!(ActionResult { count = "count", found = "found" });
+
+    /// A record `[created, lease, modified, size, value, version]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
@@ -1637,34 +3383,63 @@ mod model {
         pub created: i64,
         pub lease: i64,
         pub modified: i64,
-        pub value: rt::Str,
+        pub size: i64,
+        pub value: Blob,
         pub version: i64,
     }
     rt::record!(Content {
         created = "created",
         lease = "lease",
         modified = "modified",
+        size = "size",
         value = "value",
         version = "version"
     });
 
-    /// A record `[compacted, history, keys, leases]`.
+    /// A record `[boundary, compacted, discarded, history, historyLimit, keys, leases, live, meta, past, quota, serial]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Store {
         #[serde(deserialize_with = "rt::field_of::<Store, _, _>")]
+        pub boundary: Delta,
         pub compacted: i64,
-        pub history: rt::Seq<rt::Function<rt::Str, Change>>,
-        pub keys: rt::Function<rt::Str, Content>,
+        pub discarded: rt::Seq<Delta>,
+        pub history: rt::Seq<Delta>,
+        pub history_limit: i64,
+        pub keys: rt::Function<Blob, Content>,
         pub leases: rt::Function<i64, Lease>,
+        pub live: i64,
+        pub meta: rt::Function<rt::Str, Meta>,
+        pub past: i64,
+        pub quota: i64,
+        pub serial: i64,
     }
     rt::record!(Store {
+        boundary = "boundary",
         compacted = "compacted",
+        discarded = "discarded",
         history = "history",
+        history_limit = "historyLimit",
         keys = "keys",
-        leases = "leases"
+        leases = "leases",
+        live = "live",
+        meta = "meta",
+        past = "past",
+        quota = "quota",
+        serial = "serial"
     });
+
+    /// A record `[size, steps]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Delta {
+        #[serde(deserialize_with = "rt::field_of::<Delta, _, _>")]
+        pub size: i64,
+        pub steps: rt::Seq<rt::Function<Blob, Change>>,
+    }
+    rt::record!(Delta { size = "size", steps = "steps" });
 
     /// A record `[after, before]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -1677,17 +3452,29 @@ mod model {
     }
     rt::record!(Change { after = "after", before = "before" });
 
-    /// A record `[keys, renewals, ttl]`.
+    /// A record `[grant, keys, renewals, ttl]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Lease {
         #[serde(deserialize_with = "rt::field_of::<Lease, _, _>")]
-        pub keys: rt::Set<rt::Str>,
+        pub grant: i64,
+        pub keys: rt::Set<Blob>,
         pub renewals: i64,
         pub ttl: i64,
     }
-    rt::record!(Lease { keys = "keys", renewals = "renewals", ttl = "ttl" });
+    rt::record!(Lease { grant = "grant", keys = "keys", renewals = "renewals", ttl = "ttl" });
+
+    /// A record `[value, version]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Meta {
+        #[serde(deserialize_with = "rt::field_of::<Meta, _, _>")]
+        pub value: Blob,
+        pub version: i64,
+    }
+    rt::record!(Meta { value = "value", version = "version" });
 
     /// A record with several possible shapes, distinguished by the field `kind`.
     #[derive(Clone, Debug, PartialEq, Eq, Hash, rt::Serialize, rt::Deserialize)]
@@ -1752,17 +3539,53 @@ mod model {
         outcome = "outcome"
     });
 
-    /// A record `[from, requests, round]`.
+    /// A record `[commit, index, term]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Mark {
+        #[serde(deserialize_with = "rt::field_of::<Mark, _, _>")]
+        pub commit: i64,
+        pub index: i64,
+        pub term: i64,
+    }
+    rt::record!(Mark { commit = "commit", index = "index", term = "term" });
+
+    /// A record `[from, origin, requests, round]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Read {
         #[serde(deserialize_with = "rt::field_of::<Read, _, _>")]
         pub from: i64,
+        pub origin: i64,
         pub requests: rt::Seq<Request>,
         pub round: i64,
     }
-    rt::record!(Read { from = "from", requests = "requests", round = "round" });
+    rt::record!(Read { from = "from", origin = "origin", requests = "requests", round = "round" });
+
+    /// A record `[cluster, disk, server]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Identity {
+        #[serde(deserialize_with = "rt::field_of::<Identity, _, _>")]
+        pub cluster: i64,
+        pub disk: i64,
+        pub server: i64,
+    }
+    rt::record!(Identity { cluster = "cluster", disk = "disk", server = "server" });
+
+    /// A record `[configuration, identity]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Beginning {
+        #[serde(deserialize_with = "rt::field_of::<Beginning, _, _>")]
+        pub configuration: Configuration,
+        pub identity: Identity,
+    }
+    rt::record!(Beginning { configuration = "configuration", identity = "identity" });
 
     /// A record `[heard, round]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -1775,39 +3598,51 @@ mod model {
     }
     rt::record!(PromisedWrite { heard = "heard", round = "round" });
 
-    /// A record `[changes, results, store]`.
+    /// A record `[delta, results, size]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
-    pub struct Done {
-        #[serde(deserialize_with = "rt::field_of::<Done, _, _>")]
-        pub changes: rt::Function<rt::Str, Change>,
-        pub results: rt::Seq<rt::Function<rt::Str, Content>>,
+    pub struct Progress {
+        #[serde(deserialize_with = "rt::field_of::<Progress, _, _>")]
+        pub delta: Delta,
+        pub results: rt::Seq<ActionResult>,
+        pub size: i64,
+    }
+    rt::record!(Progress { delta = "delta", results = "results", size = "size" });
+
+    /// A record `[progress, store]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Half {
+        #[serde(deserialize_with = "rt::field_of::<Half, _, _>")]
+        pub progress: Progress,
         pub store: Store,
     }
-    rt::record!(Done { changes = "changes", results = "results", store = "store" });
+    rt::record!(Half { progress = "progress", store = "store" });
+
+    /// A record `[changed, found, size]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct Effect {
+        #[serde(deserialize_with = "rt::field_of::<Effect, _, _>")]
+        pub changed: rt::Function<Blob, Change>,
+        pub found: rt::Function<Blob, Content>,
+        pub size: i64,
+    }
+    rt::record!(Effect { changed = "changed", found = "found", size = "size" });
 
     /// A record `[outcome, store]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
-    pub struct DoneRecord {
-        #[serde(deserialize_with = "rt::field_of::<DoneRecord, _, _>")]
+    pub struct Done {
+        #[serde(deserialize_with = "rt::field_of::<Done, _, _>")]
         pub outcome: Outcome,
         pub store: Store,
     }
-    rt::record!(DoneRecord { outcome = "outcome", store = "store" });
-
-    /// A record `[decides, server]`.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    #[derive(rt::Serialize, rt::Deserialize)]
-    #[serde(crate = "rt::serde")]
-    pub struct Wish {
-        #[serde(deserialize_with = "rt::field_of::<Wish, _, _>")]
-        pub decides: bool,
-        pub server: i64,
-    }
-    rt::record!(Wish { decides = "decides", server = "server" });
+    rt::record!(Done { outcome = "outcome", store = "store" });
 
     /// A record `[command, known, outcome]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -1867,30 +3702,45 @@ mod model {
     pub enum ActionOp {
         /// `"compact"`
         Compact,
+        /// `"configure"`
+        Configure,
         /// `"delete"`
         Delete,
+        /// `"delete-meta"`
+        DeleteMeta,
         /// `"expire"`
         Expire,
         /// `"get"`
         Get,
         /// `"grant"`
         Grant,
+        /// `"nest"`
+        Nest,
         /// `"put"`
         Put,
         /// `"renew"`
         Renew,
+        /// `"require"`
+        Require,
         /// `"revoke"`
         Revoke,
+        /// `"set-meta"`
+        SetMeta,
     }
     rt::tags!(ActionOp {
         Compact = "compact",
+        Configure = "configure",
         Delete = "delete",
+        DeleteMeta = "delete-meta",
         Expire = "expire",
         Get = "get",
         Grant = "grant",
+        Nest = "nest",
         Put = "put",
         Renew = "renew",
-        Revoke = "revoke"
+        Require = "require",
+        Revoke = "revoke",
+        SetMeta = "set-meta"
     });
 
     /// One of a fixed set of strings or model values.
@@ -1900,10 +3750,20 @@ mod model {
         AppendEntries,
         /// `"appended"`
         Appended,
+        /// `"committed"`
+        Committed,
+        /// `"forward"`
+        Forward,
+        /// `"hello"`
+        Hello,
         /// `"install-snapshot"`
         InstallSnapshot,
+        /// `"propose"`
+        Propose,
         /// `"request-vote"`
         RequestVote,
+        /// `"standing"`
+        Standing,
         /// `"timeout-now"`
         TimeoutNow,
         /// `"vote"`
@@ -1912,10 +3772,55 @@ mod model {
     rt::tags!(MessageKind {
         AppendEntries = "append-entries",
         Appended = "appended",
+        Committed = "committed",
+        Forward = "forward",
+        Hello = "hello",
         InstallSnapshot = "install-snapshot",
+        Propose = "propose",
         RequestVote = "request-vote",
+        Standing = "standing",
         TimeoutNow = "timeout-now",
         Vote = "vote"
+    });
+
+    /// One of a fixed set of strings or model values.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Failure {
+        /// `"compacted"`
+        Compacted,
+        /// `"conflict"`
+        Conflict,
+        /// `"evicted"`
+        Evicted,
+        /// `"future-revision"`
+        FutureRevision,
+        /// `"key-not-found"`
+        KeyNotFound,
+        /// `"lease-exists"`
+        LeaseExists,
+        /// `"lease-not-found"`
+        LeaseNotFound,
+        /// `"no-space"`
+        NoSpace,
+        /// `"none"`
+        None,
+        /// `"refused"`
+        Refused,
+        /// `"stale"`
+        Stale,
+    }
+    rt::tags!(Failure {
+        Compacted = "compacted",
+        Conflict = "conflict",
+        Evicted = "evicted",
+        FutureRevision = "future-revision",
+        KeyNotFound = "key-not-found",
+        LeaseExists = "lease-exists",
+        LeaseNotFound = "lease-not-found",
+        NoSpace = "no-space",
+        None = "none",
+        Refused = "refused",
+        Stale = "stale"
     });
 
     /// One of a fixed set of strings or model values.
@@ -1937,20 +3842,21 @@ mod model {
         Candidate,
         /// `"follower"`
         Follower,
+        /// `"halted"`
+        Halted,
         /// `"leader"`
         Leader,
     }
-    rt::tags!(Role { Candidate = "candidate", Follower = "follower", Leader = "leader" });
+    rt::tags!(Role {
+        Candidate = "candidate",
+        Follower = "follower",
+        Halted = "halted",
+        Leader = "leader"
+    });
 
-    #[doc(hidden)]
-    pub use self::MessageKind as InboxReadKind;
-
-    #[doc(hidden)]
-    pub use self::Message as InboxRead;
-
-    /// The receiving side of the network: one FIFO link per sender.
+    /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, raftkv.tla:132. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, raftkv.tla:247. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -1961,7 +3867,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, raftkv.tla:148. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, raftkv.tla:263. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -1969,9 +3875,19 @@ mod model {
     )]
     pub trait Post: rt::MappingMacro {}
 
-    /// A server's queue of client requests. A read takes all queued requests as a batch. A write may be lost.
+    /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Queued`, raftkv.tla:164. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, raftkv.tla:279. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
+        label = "the parameter is mapped via `Submitted`",
+        note = "if the resource behaves like the macro, declare that with `impl Submitted for …`"
+    )]
+    pub trait Submitted: rt::MappingMacro {}
+
+    /// The sending side of that queue. A request may be lost.
+    ///
+    /// Mapping macro `Queued`, raftkv.tla:293. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Queued`",
         label = "the parameter is mapped via `Queued`",
@@ -1982,7 +3898,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, raftkv.tla:183. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, raftkv.tla:308. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -1990,9 +3906,19 @@ mod model {
     )]
     pub trait Sometimes: rt::MappingMacro {}
 
-    /// An operator's request for a membership change: add `server` if `decides` is TRUE, and remove it otherwise.
+    /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE).
     ///
-    /// Mapping macro `Wanted`, raftkv.tla:195. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, raftkv.tla:320. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Beat`",
+        label = "the parameter is mapped via `Beat`",
+        note = "if the resource behaves like the macro, declare that with `impl Beat for …`"
+    )]
+    pub trait Beat: rt::MappingMacro {}
+
+    /// An operator's request to change the membership or the leader.
+    ///
+    /// Mapping macro `Wanted`, raftkv.tla:334. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -2000,10 +3926,41 @@ mod model {
     )]
     pub trait Wanted: rt::MappingMacro {}
 
+    /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
+    /// that each server has had.
+    ///
+    /// Mapping macro `Origin`, raftkv.tla:349. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Origin`",
+        label = "the parameter is mapped via `Origin`",
+        note = "if the resource behaves like the macro, declare that with `impl Origin for …`"
+    )]
+    pub trait Origin: rt::MappingMacro {}
+
+    /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
+    ///
+    /// Mapping macro `Marked`, raftkv.tla:366. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Marked`",
+        label = "the parameter is mapped via `Marked`",
+        note = "if the resource behaves like the macro, declare that with `impl Marked for …`"
+    )]
+    pub trait Marked: rt::MappingMacro {}
+
+    /// The reason for which each server has halted.
+    ///
+    /// Mapping macro `Reported`, raftkv.tla:378. Implement this marker trait only for resources that behave like the macro.
+    #[diagnostic::on_unimplemented(
+        message = "`{Self}` is not declared to implement the mapping macro `Reported`",
+        label = "the parameter is mapped via `Reported`",
+        note = "if the resource behaves like the macro, declare that with `impl Reported for …`"
+    )]
+    pub trait Reported: rt::MappingMacro {}
+
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, raftkv.tla:210. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, raftkv.tla:389. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -2013,7 +3970,7 @@ mod model {
 
     /// The receiving side of one client's replies.
     ///
-    /// Mapping macro `Reply`, raftkv.tla:228. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reply`, raftkv.tla:407. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reply`",
         label = "the parameter is mapped via `Reply`",
@@ -2023,7 +3980,7 @@ mod model {
 
     /// The application's next command. Each read appends an invocation to the history that `Linearizable` checks.
     ///
-    /// Mapping macro `Asked`, raftkv.tla:242. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Asked`, raftkv.tla:421. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Asked`",
         label = "the parameter is mapped via `Asked`",
@@ -2033,7 +3990,7 @@ mod model {
 
     /// The result for the application. Each write appends a response to the history.
     ///
-    /// Mapping macro `Answered`, raftkv.tla:256. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Answered`, raftkv.tla:435. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Answered`",
         label = "the parameter is mapped via `Answered`",
@@ -2044,7 +4001,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, raftkv.tla:268. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, raftkv.tla:447. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -2055,7 +4012,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, raftkv.tla:285. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, raftkv.tla:464. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -2069,10 +4026,12 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, raftkv.tla:579
+            /// `start`, raftkv.tla:998
             Start,
-            /// `serve`, raftkv.tla:594
+            /// `serve`, raftkv.tla:1018
             Serve,
+            /// `leave`, raftkv.tla:1176
+            Leave,
             Done,
         }
 
@@ -2081,80 +4040,106 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, raftkv.tla:554
+            /// `role = Follower`, raftkv.tla:964
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, raftkv.tla:556
+            /// `ballot = 0`, raftkv.tla:966
             pub ballot: i64,
-            /// `votes = {}`, raftkv.tla:557
-            pub votes: rt::Set<i64>,
+            /// The disk of each server that has granted its vote.
+            ///
+            /// `votes = NoneReached`, raftkv.tla:968
+            pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, raftkv.tla:560
+            /// `fresh = <<>>`, raftkv.tla:971
             pub fresh: rt::Seq<Entry>,
-            /// Leader only: nextIndex and matchIndex of each follower.
+            /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = [s \in Servers |-> 1]`, raftkv.tla:562
+            /// `next = NoneReached`, raftkv.tla:973
             pub next: rt::Function<i64, i64>,
-            /// `match = [s \in Servers |-> 0]`, raftkv.tla:563
+            /// `match = NoneReached`, raftkv.tla:974
             pub r#match: rt::Function<i64, i64>,
-            /// Leader only: the index of the no-op entry that began this term.
+            /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, raftkv.tla:565
+            /// `first = 0`, raftkv.tla:976
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, raftkv.tla:567
+            /// `round = 0`, raftkv.tla:978
             pub round: i64,
-            /// `heard = [s \in Servers |-> 0]`, raftkv.tla:568
+            /// `heard = NoneReached`, raftkv.tla:979
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower.
             ///
-            /// `resent = [s \in Servers |-> 0]`, raftkv.tla:570
+            /// `resent = NoneReached`, raftkv.tla:981
             pub resent: rt::Function<i64, i64>,
-            /// Leader only: pending batches of reads, each with the round that confirms it and its read index (`from`).
+            /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
+            /// the check before it.
             ///
-            /// `reads = <<>>`, raftkv.tla:572
-            pub reads: rt::Seq<Read>,
-            /// Leader only: TRUE once a leadership transfer has begun, after which the lease must not be used.
+            /// `active = {}`, raftkv.tla:984
+            pub active: rt::Set<i64>,
+            /// `silent = {}`, raftkv.tla:985
+            pub silent: rt::Set<i64>,
+            /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
+            /// start an election, after which the lease must not be used.
             ///
-            /// `handing = FALSE`, raftkv.tla:574
+            /// `heir = Nobody`, raftkv.tla:988
+            pub heir: i64,
+            /// `handing = FALSE`, raftkv.tla:989
             pub handing: bool,
+            /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
+            ///
+            /// `reads = <<>>`, raftkv.tla:991
+            pub reads: rt::Seq<Read>,
+            /// The servers whose last message came from another cluster.
+            ///
+            /// `strangers = {}`, raftkv.tla:993
+            pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, raftkv.tla:576
+            /// `commit = 0`, raftkv.tla:995
             pub commit: i64,
-            /// `applied = 0`, raftkv.tla:577
+            /// `applied = 0`, raftkv.tla:996
             pub applied: i64,
         }
 
-        /// A Raft server. The parameters `term`, `vote`, `log` and `snapshot` are persistent. `leader` and `machine`, the
-        /// state machine, are volatile; they are parameters so that the surrounding program can read them.
+        /// A Raft server. The parameters `identity`, `term`, `vote`, `log`, `snapshot` and `held` are persistent. `leader`,
+        /// `configuration`, `settled` and `machine`, the state machine, are volatile; they are parameters so that the
+        /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
+        /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, raftkv.tla:534
+        /// Archetype `Server`, raftkv.tla:935
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
-            servers: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
-            inbox: rt::Resource<i64, Message>,
-            send: rt::Resource<(), rt::Function<i64, Message>>,
-            requests: rt::Resource<i64, rt::Seq<Request>, Request>,
+            inbox: rt::Resource<i64, Envelope>,
+            send: rt::Resource<(), rt::Function<i64, Envelope>>,
+            requests: rt::Resource<i64, rt::Seq<Submission>>,
             answer: rt::Resource<(), rt::Seq<ReplyRecord>>,
             election: rt::Resource<(), bool>,
+            quorum: rt::Resource<(), bool>,
             promise: rt::Resource<(), bool, i64>,
             promised: rt::Resource<(), rt::Set<i64>, PromisedWrite>,
             heartbeat: rt::Resource<(), bool>,
-            change: rt::Resource<(), Wish>,
+            change: rt::Resource<(), Order>,
             transfer: rt::Resource<(), bool>,
             crash: rt::Resource<(), bool>,
-            leader: rt::Resource<(), i64>,
+            loss: rt::Resource<(), bool>,
+            origin: rt::Resource<(), Beginning>,
+            mark: rt::Resource<(), Mark>,
+            fate: rt::Resource<(), rt::Str>,
+            identity: rt::Resource<(), Identity>,
             term: rt::Resource<(), i64>,
             vote: rt::Resource<(), i64>,
             log: rt::Resource<(), rt::Seq<Entry>>,
             snapshot: rt::Resource<(), Snapshot>,
+            held: rt::Resource<(), rt::Function<i64, i64>>,
+            leader: rt::Resource<(), i64>,
+            configuration: rt::Resource<(), Configuration>,
+            settled: rt::Resource<(), Configuration>,
             machine: rt::Resource<(), Machine>,
         }
 
@@ -2165,17 +4150,26 @@ mod model {
             Requests,
             Answer,
             Election,
+            Quorum,
             PromiseResource,
             PromisedResource,
             Heartbeat,
             ChangeResource,
             Transfer,
             Crash,
-            Leader,
+            Loss,
+            OriginResource,
+            MarkResource,
+            Fate,
+            IdentityResource,
             Term,
             Vote,
             Log,
             SnapshotResource,
+            Held,
+            Leader,
+            ConfigurationResource,
+            Settled,
             MachineResource,
         > {
             pub inbox: InboxResource,
@@ -2183,17 +4177,26 @@ mod model {
             pub requests: Requests,
             pub answer: Answer,
             pub election: Election,
+            pub quorum: Quorum,
             pub promise: PromiseResource,
             pub promised: PromisedResource,
             pub heartbeat: Heartbeat,
             pub change: ChangeResource,
             pub transfer: Transfer,
             pub crash: Crash,
-            pub leader: Leader,
+            pub loss: Loss,
+            pub origin: OriginResource,
+            pub mark: MarkResource,
+            pub fate: Fate,
+            pub identity: IdentityResource,
             pub term: Term,
             pub vote: Vote,
             pub log: Log,
             pub snapshot: SnapshotResource,
+            pub held: Held,
+            pub leader: Leader,
+            pub configuration: ConfigurationResource,
+            pub settled: Settled,
             pub machine: MachineResource,
         }
 
@@ -2203,43 +4206,55 @@ mod model {
                 id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: ServerParameters<
-                    impl rt::Bound<i64, Message> + Inbox,
-                    impl rt::Bound<(), rt::Function<i64, Message>> + Post,
-                    impl rt::Bound<i64, rt::Seq<Request>, Request> + Queued,
+                    impl rt::Bound<i64, Envelope> + Inbox,
+                    impl rt::Bound<(), rt::Function<i64, Envelope>> + Post,
+                    impl rt::Bound<i64, rt::Seq<Submission>> + Submitted,
                     impl rt::Bound<(), rt::Seq<ReplyRecord>> + Told,
+                    impl rt::Bound<(), bool> + Sometimes,
                     impl rt::Bound<(), bool> + Sometimes,
                     impl rt::Bound<(), bool, i64> + Promise,
                     impl rt::Bound<(), rt::Set<i64>, PromisedWrite> + Promised,
+                    impl rt::Bound<(), bool> + Beat,
+                    impl rt::Bound<(), Order> + Wanted,
                     impl rt::Bound<(), bool> + Sometimes,
-                    impl rt::Bound<(), Wish> + Wanted,
                     impl rt::Bound<(), bool> + Sometimes,
                     impl rt::Bound<(), bool> + Sometimes,
-                    impl rt::Bound<(), i64> + rt::PlainVariable,
+                    impl rt::Bound<(), Beginning> + Origin,
+                    impl rt::Bound<(), Mark> + Marked,
+                    impl rt::Bound<(), rt::Str> + Reported,
+                    impl rt::Bound<(), Identity> + rt::PlainVariable,
                     impl rt::Bound<(), i64> + rt::PlainVariable,
                     impl rt::Bound<(), i64> + rt::PlainVariable,
                     impl rt::Bound<(), rt::Seq<Entry>> + rt::PlainVariable,
                     impl rt::Bound<(), Snapshot> + rt::PlainVariable,
+                    impl rt::Bound<(), rt::Function<i64, i64>> + rt::PlainVariable,
+                    impl rt::Bound<(), i64> + rt::PlainVariable,
+                    impl rt::Bound<(), Configuration> + rt::PlainVariable,
+                    impl rt::Bound<(), Configuration> + rt::PlainVariable,
                     impl rt::Bound<(), Machine> + rt::PlainVariable,
                 >,
             ) -> rt::Eval<Self> {
                 Ok(Self {
                     id,
                     constants: constants.clone(),
-                    servers: rt::Memo::new(constants, Constants::servers),
                     state: State {
                         label: Label::Start,
                         role: Role::Follower,
                         ballot: 0,
-                        votes: rt::Set::<i64>::new(),
+                        votes: constants.none_reached()?,
                         fresh: rt::Seq::<Entry>::new(),
-                        next: rt::function(&constants.servers()?, |s| Ok(1))?,
-                        r#match: rt::function(&constants.servers()?, |s| Ok(0))?,
+                        next: constants.none_reached()?,
+                        r#match: constants.none_reached()?,
                         first: 0,
                         round: 0,
-                        heard: rt::function(&constants.servers()?, |s| Ok(0))?,
-                        resent: rt::function(&constants.servers()?, |s| Ok(0))?,
-                        reads: rt::Seq::<Read>::new(),
+                        heard: constants.none_reached()?,
+                        resent: constants.none_reached()?,
+                        active: rt::Set::<i64>::new(),
+                        silent: rt::Set::<i64>::new(),
+                        heir: NOBODY,
                         handing: false,
+                        reads: rt::Seq::<Read>::new(),
+                        strangers: rt::Set::<i64>::new(),
                         commit: 0,
                         applied: 0,
                     },
@@ -2248,267 +4263,331 @@ mod model {
                     requests: rt::Resource::of("requests", parameters.requests),
                     answer: rt::Resource::of("answer", parameters.answer),
                     election: rt::Resource::of("election", parameters.election),
+                    quorum: rt::Resource::of("quorum", parameters.quorum),
                     promise: rt::Resource::of("promise", parameters.promise),
                     promised: rt::Resource::of("promised", parameters.promised),
                     heartbeat: rt::Resource::of("heartbeat", parameters.heartbeat),
                     change: rt::Resource::of("change", parameters.change),
                     transfer: rt::Resource::of("transfer", parameters.transfer),
                     crash: rt::Resource::of("crash", parameters.crash),
-                    leader: rt::Resource::of("leader", parameters.leader),
+                    loss: rt::Resource::of("loss", parameters.loss),
+                    origin: rt::Resource::of("origin", parameters.origin),
+                    mark: rt::Resource::of("mark", parameters.mark),
+                    fate: rt::Resource::of("fate", parameters.fate),
+                    identity: rt::Resource::of("identity", parameters.identity),
                     term: rt::Resource::of("term", parameters.term),
                     vote: rt::Resource::of("vote", parameters.vote),
                     log: rt::Resource::of("log", parameters.log),
                     snapshot: rt::Resource::of("snapshot", parameters.snapshot),
+                    held: rt::Resource::of("held", parameters.held),
+                    leader: rt::Resource::of("leader", parameters.leader),
+                    configuration: rt::Resource::of(
+                        "configuration",
+                        parameters.configuration,
+                    ),
+                    settled: rt::Resource::of("settled", parameters.settled),
                     machine: rt::Resource::of("machine", parameters.machine),
                 })
             }
 
-            /// `start`, raftkv.tla:579
-            //   role := Follower
-            //   || leader := Nobody
-            //   || ballot := 0
-            //   || votes := {}
-            //   || fresh := <<>>
-            //   || reads := <<>>
-            //   || handing := FALSE;
-            //   next := [s \in Servers |-> 1]
-            //   || match := [s \in Servers |-> 0]
-            //   || heard := [s \in Servers |-> 0]
-            //   || resent := [s \in Servers |-> 0];
+            /// `start`, raftkv.tla:998
+            //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
+            //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
+            //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
+            //   if (identity = NoIdentity) {
+            //     with (beginning = origin) {
+            //       identity := beginning.identity;
+            //       if (snapshot.configuration = NoConfiguration) {
+            //         snapshot := [snapshot EXCEPT !.configuration = beginning.configuration];
+            //       };
+            //     };
+            //   };
             //   round := 0 || first := 0 || machine := snapshot.machine;
-            //   commit := snapshot.index || applied := snapshot.index;
+            //   with (marked = mark) {
+            //     commit := Learned(snapshot, log, snapshot.index, marked.index, marked.term) || applied := snapshot.index;
+            //   };
+            //   configuration := Newest(snapshot.configuration, log);
+            //   settled := ConfigurationAt(snapshot, log, commit);
+            //   mark := [index |-> applied, term |-> TermAt(snapshot, log, applied), commit |-> commit];
             fn start(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 self.state.role = Role::Follower;
                 self.leader.write(section, &(), NOBODY)?;
                 self.state.ballot = 0;
-                self.state.votes = rt::Set::<i64>::new();
+                self.state.votes = self.constants.none_reached()?;
+                self.state.strangers = rt::Set::<i64>::new();
                 self.state.fresh = rt::Seq::<Entry>::new();
                 self.state.reads = rt::Seq::<Read>::new();
                 self.state.handing = false;
-                self.state.next = rt::function(self.servers.try_get()?, |s| Ok(1))?;
-                self.state.r#match = rt::function(self.servers.try_get()?, |s| Ok(0))?;
-                self.state.heard = rt::function(self.servers.try_get()?, |s| Ok(0))?;
-                self.state.resent = rt::function(self.servers.try_get()?, |s| Ok(0))?;
+                self.state.heir = NOBODY;
+                self.state.active = rt::Set::<i64>::new();
+                self.state.silent = rt::Set::<i64>::new();
+                self.state.next = self.constants.none_reached()?;
+                self.state.r#match = self.constants.none_reached()?;
+                self.state.heard = self.constants.none_reached()?;
+                self.state.resent = self.constants.none_reached()?;
+                let identity = self.identity.read(section, &())?;
+                if identity == self.constants.no_identity() {
+                    let beginning = self.origin.read(section, &())?;
+                    self.identity.write(section, &(), beginning.identity.clone())?;
+                    let snapshot = self.snapshot.read(section, &())?;
+                    if snapshot.configuration == self.constants.no_configuration()? {
+                        self.snapshot
+                            .write(
+                                section,
+                                &(),
+                                Snapshot {
+                                    configuration: beginning.configuration.clone(),
+                                    ..snapshot.clone()
+                                },
+                            )?;
+                    }
+                }
                 let snapshot = self.snapshot.read(section, &())?;
                 self.state.round = 0;
                 self.state.first = 0;
                 self.machine.write(section, &(), snapshot.machine.clone())?;
+                let marked = self.mark.read(section, &())?;
                 let snapshot = self.snapshot.read(section, &())?;
-                self.state.commit = snapshot.index;
+                let log = self.log.read(section, &())?;
+                self.state.commit = self
+                    .constants
+                    .learned(
+                        &snapshot,
+                        &log,
+                        snapshot.index,
+                        marked.index,
+                        marked.term,
+                    )?;
                 self.state.applied = snapshot.index;
+                let value = self.constants.newest(&snapshot.configuration, &log)?;
+                self.configuration.write(section, &(), value)?;
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let value = self
+                    .constants
+                    .configuration_at(&snapshot, &log, self.state.commit)?;
+                self.settled.write(section, &(), value)?;
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let value = Mark {
+                    index: self.state.applied,
+                    term: self.constants.term_at(&snapshot, &log, self.state.applied)?,
+                    commit: self.state.commit,
+                };
+                self.mark.write(section, &(), value)?;
                 Ok(Label::Serve)
             }
 
-            /// `serve`, raftkv.tla:594
+            /// `serve`, raftkv.tla:1018
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                match section
-                    .either_enabled(
-                        &[
-                            true,
-                            self.state.role != Role::Leader,
-                            self.state.role == Role::Leader,
-                            true,
-                            !self.state.fresh.is_empty(),
-                            self.state.applied < self.state.commit,
-                            !self.state.reads.is_empty(),
-                            true,
-                            true,
-                            self.state.role == Role::Leader,
-                            true,
-                        ],
-                    )
-                {
-                    0 => self.handle_one_message(section),
-                    1 => self.election_timeout(section),
-                    2 => self.send_heartbeat(section),
-                    3 => self.handle_all_queued_client_requests(section),
-                    4 => self.persist_leader_unstable_entries(section),
-                    5 => self.apply_batch_of_committed_entries(section),
-                    6 => self.answer_oldest_batch_of_reads(section),
-                    7 => self.take_snapshot_and_compact_log(section),
-                    8 => self.handle_operator_membership_change(section),
-                    9 => self.transfer_leadership(section),
-                    _ => self.crash_and_restart(section),
+                if self.state.role != Role::Halted {
+                    match section
+                        .either_enabled(
+                            &[
+                                true,
+                                self.state.role != Role::Leader,
+                                self.state.role == Role::Leader,
+                                self.state.role == Role::Leader,
+                                true,
+                                true,
+                                !self.state.fresh.is_empty(),
+                                self.state.applied < self.state.commit,
+                                !self.state.reads.is_empty(),
+                                true,
+                                true,
+                                true,
+                                true,
+                                true,
+                            ],
+                        )
+                    {
+                        0 => self.handle_one_message(section),
+                        1 => self.election_timeout(section),
+                        2 => self.check_quorum(section),
+                        3 => self.send_heartbeat(section),
+                        4 => self.greet_other_members_while_there(section),
+                        5 => self.handle_all_queued_client_requests(section),
+                        6 => self.persist_leader_unstable_entries(section),
+                        7 => self.apply_batch_of_committed_entries(section),
+                        8 => self.answer_oldest_batch_of_reads(section),
+                        9 => self.take_snapshot_and_compact_log(section),
+                        10 => self.handle_operator_request(section),
+                        11 => self.transfer_leadership_to_voter(section),
+                        12 => self.crash_and_restart(section),
+                        _ => self.lose_disk(section),
+                    }
+                } else {
+                    Ok(Label::Leave)
                 }
             }
 
-            /// Handle one message from another server. The last branch handles `TimeoutNow`.
+            /// Leave time for the last messages and replies to get out.
             ///
-            /// A branch of `serve`, raftkv.tla:596
+            /// `leave`, raftkv.tla:1176
+            //   await election;
+            fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
+                let election = self.election.read(section, &())?;
+                section.wait_for(election)?;
+                Ok(Label::Done)
+            }
+
+            /// Handle one message from another server.
+            ///
+            /// A branch of `serve`, raftkv.tla:1020
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                let m = self.inbox.read(section, &self.id)?;
-                let term = self.term.read(section, &())?;
-                if *m.term() > term {
-                    self.join(section, *m.term())?;
-                }
-                match &m {
-                    Message::RequestVote {
-                        ballot: m_ballot,
-                        from: m_from,
-                        in_spite,
-                        last,
-                        last_term,
-                        term: m_term,
-                        ..
-                    } => {
-                        self.handle_request_vote(
-                            section,
-                            *m_ballot,
-                            *m_from,
-                            *in_spite,
-                            *last,
-                            *last_term,
-                            *m_term,
-                        )?;
-                    }
-                    Message::Vote {
-                        ballot: m_ballot,
-                        from: m_from,
-                        granted: m_granted,
-                        term: m_term,
-                        ..
-                    } => {
-                        self.handle_vote(
-                            section,
-                            *m_ballot,
-                            *m_from,
-                            *m_granted,
-                            *m_term,
-                        )?;
-                    }
-                    Message::AppendEntries {
-                        commit: m_commit,
-                        entries: m_entries,
-                        from: m_from,
-                        previous,
-                        previous_term,
-                        round: m_round,
-                        term: m_term,
-                        ..
-                    } => {
-                        self.handle_append_entries(
-                            section,
-                            *m_commit,
-                            m_entries,
-                            *m_from,
-                            *previous,
-                            *previous_term,
-                            *m_round,
-                            *m_term,
-                        )?;
-                    }
-                    Message::Appended {
-                        fits: m_fits,
-                        from: m_from,
-                        index: m_index,
-                        round: m_round,
-                        term: m_term,
-                        ..
-                    } => {
-                        self.handle_appended(
-                            section,
-                            *m_fits,
-                            *m_from,
-                            *m_index,
-                            *m_round,
-                            *m_term,
-                        )?;
-                    }
-                    Message::InstallSnapshot {
-                        from: m_from,
-                        round: m_round,
-                        snapshot: m_snapshot,
-                        term: m_term,
-                        ..
-                    } => {
-                        self.handle_install_snapshot(
-                            section,
-                            *m_from,
-                            *m_round,
-                            m_snapshot,
-                            *m_term,
-                        )?;
-                    }
-                    Message::TimeoutNow { term: m_term, .. } => {
-                        let term = self.term.read(section, &())?;
-                        if self.state.role == Role::Follower && *m_term == term {
-                            self.start_election(section, true)?;
-                        }
-                    }
-                }
+                let envelope = self.inbox.read(section, &self.id)?;
+                self.receive(section, &envelope)?;
                 Ok(Label::Serve)
             }
 
-            /// Election timeout: start a pre-vote or an election, once any lease promise has expired.
+            /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
+            /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, raftkv.tla:616
+            /// A branch of `serve`, raftkv.tla:1025
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section.wait_for(self.state.role != Role::Leader)?;
-                let snapshot = self.snapshot.read(section, &())?;
-                let log = self.log.read(section, &())?;
-                let condition = self
-                    .constants
-                    .members(&snapshot, &log)?
-                    .contains(&self.id);
-                section.wait_for(condition)?;
                 let election = self.election.read(section, &())?;
                 section.wait_for(election)?;
                 let promise = self.promise.read(section, &())?;
                 section.wait_for(promise)?;
                 self.election.write(section, &(), true)?;
-                if self.constants.pre_vote {
-                    self.state.role = Role::Candidate;
-                    self.leader.write(section, &(), NOBODY)?;
-                    let term = self.term.read(section, &())?;
-                    self.state.ballot = rt::add(term, 1)?;
-                    self.ask_for_votes(section, false)?;
-                } else {
-                    self.start_election(section, false)?;
+                self.step_down(section)?;
+                let configuration = self.configuration.read(section, &())?;
+                let identity = self.identity.read(section, &())?;
+                if self.constants.counts(&configuration, self.id, identity.disk)?
+                    || (configuration.retired.contains(&identity.disk)
+                        && configuration.index > self.state.commit)
+                {
+                    if configuration.voters == rt::Set::<i64>::from([self.id]) {
+                        self.start_election(section, false)?;
+                        self.lead(section)?;
+                    } else if self.constants.pre_vote {
+                        self.state.role = Role::Candidate;
+                        let term = self.term.read(section, &())?;
+                        self.state.ballot = rt::add(term, 1)?;
+                        self.ask_for_votes(section, false)?;
+                    } else {
+                        self.start_election(section, false)?;
+                    }
                 }
                 Ok(Label::Serve)
             }
 
-            /// Send a heartbeat.
+            /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, raftkv.tla:631
+            /// A branch of `serve`, raftkv.tla:1046
+            fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
+                section.wait_for(self.state.role == Role::Leader)?;
+                let quorum = self.quorum.read(section, &())?;
+                section.wait_for(quorum)?;
+                let configuration = self.configuration.read(section, &())?;
+                if self
+                    .constants
+                    .is_quorum(
+                        &rt::union(&self.state.active, &rt::Set::<i64>::from([self.id])),
+                        &configuration.voters,
+                    )?
+                {
+                    let value_2 = rt::difference(
+                        &rt::domain(&self.state.next),
+                        &self.state.active,
+                    );
+                    self.state.silent = value_2;
+                    self.state.active = rt::Set::<i64>::new();
+                    self.state.heir = NOBODY;
+                    self.quorum.write(section, &(), true)?;
+                } else {
+                    self.step_down(section)?;
+                }
+                Ok(Label::Serve)
+            }
+
+            /// Send a heartbeat. A regular one also records how far each member's disk has come.
+            ///
+            /// A branch of `serve`, raftkv.tla:1056
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section.wait_for(self.state.role == Role::Leader)?;
-                let heartbeat = self.heartbeat.read(section, &())?;
-                section.wait_for(heartbeat)?;
+                let regular = self.heartbeat.read(section, &())?;
+                if regular {
+                    let configuration = self.configuration.read(section, &())?;
+                    let snapshot = self.snapshot.read(section, &())?;
+                    let log = self.log.read(section, &())?;
+                    let indices = self
+                        .constants
+                        .holdings(
+                            &configuration,
+                            &rt::merge(
+                                &self.state.r#match,
+                                rt::single(&self.id, &self.constants.last(&snapshot, &log)?),
+                            ),
+                            self.state.commit,
+                        )?;
+                    self.witness(section, indices)?;
+                }
                 if self.constants.lease_reads {
                     self.begin_round(section)?;
                 }
-                let to = rt::difference(
-                    self.servers.try_get()?,
-                    &rt::Set::<i64>::from([self.id]),
-                );
-                self.replicate(section, &to)?;
+
+                // Replicate(DOMAIN next)
+                self.replicate_2(section)?;
+                Ok(Label::Serve)
+            }
+
+            /// Greet the other members while there is no leader.
+            ///
+            /// A branch of `serve`, raftkv.tla:1068
+            fn greet_other_members_while_there(
+                &mut self,
+                section: &mut rt::Section,
+            ) -> rt::Step<Label> {
+                let leader = self.leader.read(section, &())?;
+                section.wait_for(leader == NOBODY)?;
+                let regular = self.heartbeat.read(section, &())?;
+                if regular {
+                    let configuration = self.configuration.read(section, &())?;
+                    let messages = rt::function(
+                        &rt::difference(
+                            &rt::domain(&configuration.members),
+                            &rt::Set::<i64>::from([self.id]),
+                        ),
+                        |s| Ok(Message::Hello {
+                            from: self.id,
+                            term: 0,
+                        }),
+                    )?;
+                    self.send(section, messages)?;
+                }
                 Ok(Label::Serve)
             }
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, raftkv.tla:639
+            /// A branch of `serve`, raftkv.tla:1076
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
+                section.wait_for(self.state.heir == NOBODY)?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
                 })?;
-                self.handle_requests(section, batch.clone())?;
+                if self.state.role == Role::Leader {
+                    self.handle_requests_2(section, self.id, batch.clone())?;
+                } else {
+                    self.pass_on(section, &batch.clone()?)?;
+                }
                 Ok(Label::Serve)
             }
 
             /// Persist the leader's unstable entries, in parallel with their replication.
             ///
-            /// A branch of `serve`, raftkv.tla:644
+            /// A branch of `serve`, raftkv.tla:1086
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -2521,40 +4600,54 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Apply a batch of committed entries. The leader replies to their clients.
+            /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, raftkv.tla:650
+            /// A branch of `serve`, raftkv.tla:1092
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section.wait_for(self.state.applied < self.state.commit)?;
-                let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
                 let done = self
                     .constants
                     .entries(
                         &snapshot,
-                        &rt::concat(&log, &self.state.fresh),
+                        &all,
                         rt::add(self.state.applied, 1)?,
                         self
                             .constants
-                            .min(
+                            .batch_end(
+                                &snapshot,
+                                &all,
+                                self.state.applied,
                                 self.state.commit,
-                                rt::add(self.state.applied, self.constants.batch)?,
-                            ),
+                                self.constants.batch,
+                                self.constants.batch_bytes,
+                            )?,
                     )?;
+                let before = self.settled.read(section, &())?;
+                let served: rt::Eval<rt::Seq<Entry>> = rt::deferred(|| rt::select_seq(
+                    &done,
+                    |entry| Ok(entry.origin == self.id),
+                ));
                 let machine = self.machine.read(section, &())?;
                 let value = self
                     .constants
                     .carry_out_all(machine, rt::add(self.state.applied, 1)?, &done)?;
                 self.machine.write(section, &(), value)?;
                 self.state.applied = rt::add(self.state.applied, rt::len(&done))?;
-                let served: rt::Eval<rt::Seq<Entry>> = rt::deferred(|| rt::select_seq(
-                    &done,
-                    |item1| Ok(self.constants.has_request(item1)),
-                ));
-                if self.state.role == Role::Leader && !rt::needed(&served)?.is_empty() {
+                let value = self.constants.newest(&before, &done)?;
+                self.settled.write(section, &(), value)?;
+                let value = Mark {
+                    index: self.state.applied,
+                    term: done.at(rt::len(&done))?.term,
+                    commit: self.state.commit,
+                };
+                self.mark.write(section, &(), value)?;
+                if !rt::needed(&served)?.is_empty() {
                     let machine = self.machine.read(section, &())?;
                     let value = rt::seq_function(
                         &rt::range(1, rt::len(rt::needed(&served)?))?,
@@ -2572,95 +4665,152 @@ mod model {
                     )?;
                     self.answer.write(section, &(), value)?;
                 }
+                if self.state.role == Role::Leader
+                    && rt::len(rt::needed(&served)?) < rt::len(&done)
+                {
+                    let term = self.term.read(section, &())?;
+                    let messages = rt::function(
+                        &rt::intersection(
+                            &rt::map(
+                                &rt::range(1, rt::len(&done))?,
+                                |i| -> rt::Eval<i64> { Ok(done.at(*i)?.origin) },
+                            )?,
+                            &rt::domain(&self.state.next),
+                        ),
+                        |s| Ok(Message::Committed {
+                            from: self.id,
+                            term,
+                            index: self.state.commit,
+                            requests: rt::Seq::<Request>::new(),
+                        }),
+                    )?;
+                    self.send(section, messages)?;
+                    let settled = self.settled.read(section, &())?;
+                    if settled.index != before.index
+                        || !settled.members.get(&self.id).is_some()
+                    {
+                        self.announce_removals(section, &before)?;
+                    }
+                }
                 Ok(Label::Serve)
             }
 
-            /// Answer the oldest batch of reads, once its round is confirmed and its read index is applied. A lease read
-            /// has round 0, so it needs no confirmation.
+            /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
+            /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:662
+            /// A branch of `serve`, raftkv.tla:1114
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section.wait_for(!self.state.reads.is_empty())?;
                 let read = rt::head(&self.state.reads)?;
-                let snapshot = self.snapshot.read(section, &())?;
-                let log = self.log.read(section, &())?;
-                let condition = self
-                    .constants
-                    .by_quorum(
-                        &{
-                            let mut changed_2 = self.state.heard.clone();
-                            *changed_2.at_mut(&self.id)? = self.state.round;
-                            changed_2
-                        },
-                        &self
-                            .constants
-                            .members(&snapshot, &rt::concat(&log, &self.state.fresh))?,
-                    )? >= read.round;
+                let configuration = self.configuration.read(section, &())?;
+                let condition = if read.round == 0 {
+                    true
+                } else {
+                    self
+                        .constants
+                        .by_quorum(
+                            &rt::with_entry(
+                                self.id,
+                                self.state.round,
+                                self.state.heard.clone(),
+                            ),
+                            &configuration.voters,
+                        )? >= read.round
+                };
                 section.wait_for(condition)?;
                 section.wait_for(self.state.applied >= read.from)?;
                 self.state.reads = rt::tail(&self.state.reads)?;
-                let machine = self.machine.read(section, &())?;
-                let value = rt::seq_function(
-                    &rt::range(1, rt::len(&read.requests))?,
-                    |i| -> rt::Eval<ReplyRecord> {
-                        self.constants
-                            .read_for(
-                                machine.clone(),
-                                self.state.applied,
-                                read.requests.at(*i)?,
-                            )
-                    },
-                )?;
-                self.answer.write(section, &(), value)?;
+                if read.origin == self.id {
+                    let machine = self.machine.read(section, &())?;
+                    let value = rt::seq_function(
+                        &rt::range(1, rt::len(&read.requests))?,
+                        |i| -> rt::Eval<ReplyRecord> {
+                            self.constants
+                                .read_for(
+                                    machine.clone(),
+                                    self.state.applied,
+                                    read.requests.at(*i)?,
+                                )
+                        },
+                    )?;
+                    self.answer.write(section, &(), value)?;
+                } else {
+                    let term = self.term.read(section, &())?;
+                    let messages = rt::single(
+                        &read.origin,
+                        &Message::Committed {
+                            from: self.id,
+                            term,
+                            index: read.from,
+                            requests: read.requests.clone(),
+                        },
+                    );
+                    self.send(section, messages)?;
+                }
                 Ok(Label::Serve)
             }
 
-            /// Take a snapshot and compact the log.
+            /// Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
+            /// snapshot are written in one record.
             ///
-            /// A branch of `serve`, raftkv.tla:672
+            /// A branch of `serve`, raftkv.tla:1130
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
+                let condition = self.state.applied
+                    <= self.constants.last(&snapshot, &log)?;
+                section.wait_for(condition)?;
+                let end: rt::Eval<i64> = rt::deferred(|| {
+                    self.constants.end_at(&snapshot, &log, self.state.applied)
+                });
                 let condition = rt::subtract(self.state.applied, snapshot.from)?
                     > rt::multiply(2, self.constants.keep)?
-                    && self.state.applied <= self.constants.last(&snapshot, &log)?;
+                    || rt::subtract(
+                        end.clone()?,
+                        self.constants.end_at(&snapshot, &log, snapshot.index)?,
+                    )? > rt::divide(self.constants.keep_bytes, 8)?;
                 section.wait_for(condition)?;
+                let from = self
+                    .constants
+                    .max(
+                        rt::subtract(self.state.applied, self.constants.keep)?,
+                        self
+                            .constants
+                            .within(
+                                &snapshot,
+                                &log,
+                                snapshot.from,
+                                self.state.applied,
+                                rt::subtract(end.clone()?, self.constants.keep_bytes)?,
+                            )?,
+                    );
                 let machine = self.machine.read(section, &())?;
                 let value_2 = Snapshot {
                     index: self.state.applied,
                     machine: machine.clone(),
-                    ..self
-                        .constants
-                        .behind(
-                            snapshot.clone(),
-                            &log,
-                            rt::subtract(self.state.applied, self.constants.keep)?,
-                        )?
+                    ..self.constants.behind(snapshot.clone(), &log, from)?
                 };
-                let value_3 = self
+                self.snapshot.write(section, &(), value_2)?;
+                let value = self
                     .constants
                     .entries(
                         &snapshot,
                         &log,
-                        rt::add(
-                            rt::subtract(self.state.applied, self.constants.keep)?,
-                            1,
-                        )?,
+                        rt::add(from, 1)?,
                         self.constants.last(&snapshot, &log)?,
                     )?;
-                self.snapshot.write(section, &(), value_2)?;
-                self.log.write(section, &(), value_3)?;
+                self.log.write(section, &(), value)?;
                 // A follower that needs compacted entries gets the snapshot only after it rejects the next entries. This
                 // avoids sending a snapshot to a server that is down.
                 let snapshot = self.snapshot.read(section, &())?;
                 self.state.next = rt::function(
-                    self.servers.try_get()?,
+                    &rt::domain(&self.state.next),
                     |s| -> rt::Eval<i64> {
                         Ok(
                             self
@@ -2672,65 +4822,69 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Handle an operator's membership change. The leader cannot remove itself.
+            /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:680
-            fn handle_operator_membership_change(
+            /// A branch of `serve`, raftkv.tla:1144
+            fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                let wish = self.change.read(section, &())?;
-                if self.state.role == Role::Leader && wish.server != self.id {
-                    self.change_members(section, &wish)?;
+                let configuration = self.configuration.read(section, &())?;
+                let condition = !(self.state.role == Role::Leader)
+                    || self.state.commit
+                        >= self.constants.max(self.state.first, configuration.index);
+                section.wait_for(condition)?;
+                let order = self.change.read(section, &())?;
+                if self.state.role == Role::Leader {
+                    self.handle_order_2(section, &order)?;
+                } else {
+                    let leader = self.leader.read(section, &())?;
+                    if leader != NOBODY && order.base != 0 {
+                        let term = self.term.read(section, &())?;
+                        let messages = rt::single(
+                            &leader,
+                            &Message::Propose {
+                                from: self.id,
+                                term,
+                                order: order.clone(),
+                            },
+                        );
+                        self.send(section, messages)?;
+                    }
                 }
                 Ok(Label::Serve)
             }
 
-            /// Transfer leadership: tell a follower whose log is complete to start an election immediately.
+            /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:687
-            fn transfer_leadership(
+            /// A branch of `serve`, raftkv.tla:1154
+            fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(self.state.role == Role::Leader)?;
+                let configuration = self.configuration.read(section, &())?;
+                let condition = self.state.role == Role::Leader
+                    && self.state.heir == NOBODY
+                    && configuration.voters != rt::Set::<i64>::from([self.id]);
+                section.wait_for(condition)?;
                 let transfer = self.transfer.read(section, &())?;
                 section.wait_for(transfer)?;
-                let snapshot = self.snapshot.read(section, &())?;
-                let log = self.log.read(section, &())?;
-                let heir = section
-                    .pick(
-                        &rt::filter(
-                            &rt::difference(
-                                &self
-                                    .constants
-                                    .members(&snapshot, &rt::concat(&log, &self.state.fresh))?,
-                                &rt::Set::<i64>::from([self.id]),
-                            ),
-                            |s| Ok(
-                                *self.state.r#match.at(s)?
-                                    == self
-                                        .constants
-                                        .last(&snapshot, &rt::concat(&log, &self.state.fresh))?,
-                            ),
-                        )?,
+                let to = self
+                    .constants
+                    .best(
+                        &self.state.r#match,
+                        &rt::difference(
+                            &configuration.voters,
+                            &rt::Set::<i64>::from([self.id]),
+                        ),
                     )?;
-                self.state.handing = true;
-                let term = self.term.read(section, &())?;
-                let value = rt::function(
-                    &rt::Set::<i64>::from([heir]),
-                    |s| Ok(Message::TimeoutNow {
-                        from: self.id,
-                        term,
-                    }),
-                )?;
-                self.send.write(section, &(), value)?;
+                self.hand_over(section, to)?;
                 Ok(Label::Serve)
             }
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:695
+            /// A branch of `serve`, raftkv.tla:1159
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
@@ -2740,11 +4894,95 @@ mod model {
                 Ok(Label::Start)
             }
 
+            /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
+            ///
+            /// A branch of `serve`, raftkv.tla:1163
+            fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
+                let loss = self.loss.read(section, &())?;
+                section.wait_for(loss)?;
+                if self.constants.wipes {
+                    self.identity.write(section, &(), self.constants.no_identity())?;
+                    self.term.write(section, &(), 0)?;
+                    self.vote.write(section, &(), NOBODY)?;
+                    let value = self.constants.no_snapshot()?;
+                    self.snapshot.write(section, &(), value)?;
+                    let value = self.constants.none_reached()?;
+                    self.held.write(section, &(), value)?;
+                }
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let value = self
+                    .constants
+                    .entries(
+                        &snapshot,
+                        &log,
+                        rt::add(snapshot.from, 1)?,
+                        snapshot.index,
+                    )?;
+                self.log.write(section, &(), value)?;
+                self.state.fresh = rt::Seq::<Entry>::new();
+                self.state.role = Role::Follower;
+                let snapshot = self.snapshot.read(section, &())?;
+                self.state.commit = snapshot.index;
+                self.state.applied = snapshot.index;
+                self.machine.write(section, &(), snapshot.machine.clone())?;
+                Ok(Label::Start)
+            }
+
+            /// Sends each server its message, in an envelope with the identities of this server's cluster and disk. The envelope
+            /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
+            /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
+            ///
+            /// Macro `Send(messages)`, raftkv.tla:478
+            fn send(
+                &mut self,
+                section: &mut rt::Section,
+                messages: rt::Function<i64, Message>,
+            ) -> rt::Step<()> {
+                let outgoing = messages;
+                let identity = self.identity.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                let settled = self.settled.read(section, &())?;
+                let held = self.held.read(section, &())?;
+                let value = rt::function(
+                    &rt::domain(&outgoing),
+                    |peer| -> rt::Eval<Envelope> {
+                        Ok(Envelope {
+                            message: outgoing.at(peer)?.clone(),
+                            disk: identity.disk,
+                            cluster: if self.state.role == Role::Leader {
+                                configuration.cluster
+                            } else {
+                                settled.cluster
+                            },
+                            your_disk: self.constants.disk_of(&configuration, *peer)?,
+                            your_index: self
+                                .constants
+                                .max(
+                                    self
+                                        .constants
+                                        .reached(
+                                            &held,
+                                            self.constants.disk_of(&configuration, *peer)?,
+                                        ),
+                                    if *outgoing.at(peer)?.term() == 0 {
+                                        0
+                                    } else {
+                                        self.constants.reached(&self.state.r#match, *peer)
+                                    },
+                                ),
+                        })
+                    },
+                )?;
+                self.send.write(section, &(), value)?;
+                Ok(())
+            }
+
             /// Sends each server in `to` as many entries as its window allows. With no entries to send, the message is a
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:299
+            /// Macro `Replicate(to)`, raftkv.tla:492
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -2754,20 +4992,38 @@ mod model {
                 let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
                 let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
-                    self.servers.try_get()?,
+                    to,
                     |s| -> rt::Eval<i64> {
+                        let snapshot_2 = &snapshot;
+                        let log_2 = &all;
+                        let index = *self.state.r#match.at(s)?;
+                        let last = rt::lazy(|| -> rt::Eval<i64> {
+                            self.constants.last(&snapshot, &all)
+                        });
+                        let count = self.constants.window;
+                        let bytes = self.constants.window_bytes;
                         Ok(
-                            self
-                                .constants
-                                .min(
-                                    self.constants.last(&snapshot, &all)?,
-                                    rt::add(*self.state.r#match.at(s)?, self.constants.window)?,
-                                ),
+                            if index < snapshot_2.from || index >= last.clone()? {
+                                index
+                            } else {
+                                self.constants
+                                    .within(
+                                        snapshot_2,
+                                        log_2,
+                                        rt::add(index, 1)?,
+                                        self.constants.min(last.clone()?, rt::add(index, count)?),
+                                        rt::add(
+                                            self.constants.end_at(snapshot_2, log_2, index)?,
+                                            bytes,
+                                        )?,
+                                    )?
+                            },
                         )
                     },
                 ));
                 let term = self.term.read(section, &())?;
-                let value = rt::function(
+                let held = self.held.read(section, &())?;
+                let messages = rt::function(
                     to,
                     |s| -> rt::Eval<Message> {
                         Ok(
@@ -2802,15 +5058,16 @@ mod model {
                                         )?,
                                     commit: self.state.commit,
                                     round: self.state.round,
+                                    held: held.clone(),
                                 }
                             },
                         )
                     },
                 )?;
-                self.send.write(section, &(), value)?;
+                self.send(section, messages)?;
                 let snapshot = self.snapshot.read(section, &())?;
                 self.state.next = rt::function(
-                    self.servers.try_get()?,
+                    &rt::domain(&self.state.next),
                     |s| -> rt::Eval<i64> {
                         Ok(
                             if !to.contains(s) {
@@ -2830,10 +5087,115 @@ mod model {
                 Ok(())
             }
 
+            /// Sends each server in `to` as many entries as its window allows. With no entries to send, the message is a
+            /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
+            /// response (pipelining).
+            ///
+            /// Macro `Replicate(to)`, raftkv.tla:492
+            fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let up_to: rt::Eval<rt::Function<i64, i64>> = rt::deferred(|| rt::function(
+                    &rt::domain(&self.state.next),
+                    |s| -> rt::Eval<i64> {
+                        let snapshot_2 = &snapshot;
+                        let log_2 = &all;
+                        let index = *self.state.r#match.at(s)?;
+                        let last = rt::lazy(|| -> rt::Eval<i64> {
+                            self.constants.last(&snapshot, &all)
+                        });
+                        let count = self.constants.window;
+                        let bytes = self.constants.window_bytes;
+                        Ok(
+                            if index < snapshot_2.from || index >= last.clone()? {
+                                index
+                            } else {
+                                self.constants
+                                    .within(
+                                        snapshot_2,
+                                        log_2,
+                                        rt::add(index, 1)?,
+                                        self.constants.min(last.clone()?, rt::add(index, count)?),
+                                        rt::add(
+                                            self.constants.end_at(snapshot_2, log_2, index)?,
+                                            bytes,
+                                        )?,
+                                    )?
+                            },
+                        )
+                    },
+                ));
+                let term = self.term.read(section, &())?;
+                let held = self.held.read(section, &())?;
+                let messages = rt::function(
+                    &rt::domain(&self.state.next),
+                    |s| -> rt::Eval<Message> {
+                        Ok(
+                            if *self.state.next.at(s)? <= snapshot.from {
+                                Message::InstallSnapshot {
+                                    from: self.id,
+                                    term,
+                                    round: self.state.round,
+                                    snapshot: self
+                                        .constants
+                                        .behind(snapshot.clone(), &all, snapshot.index)?,
+                                }
+                            } else {
+                                Message::AppendEntries {
+                                    from: self.id,
+                                    term,
+                                    previous: rt::subtract(*self.state.next.at(s)?, 1)?,
+                                    previous_term: self
+                                        .constants
+                                        .term_at(
+                                            &snapshot,
+                                            &all,
+                                            rt::subtract(*self.state.next.at(s)?, 1)?,
+                                        )?,
+                                    entries: self
+                                        .constants
+                                        .entries(
+                                            &snapshot,
+                                            &all,
+                                            *self.state.next.at(s)?,
+                                            *rt::needed(&up_to)?.at(s)?,
+                                        )?,
+                                    commit: self.state.commit,
+                                    round: self.state.round,
+                                    held: held.clone(),
+                                }
+                            },
+                        )
+                    },
+                )?;
+                self.send(section, messages)?;
+                let snapshot = self.snapshot.read(section, &())?;
+                self.state.next = rt::function(
+                    &rt::domain(&self.state.next),
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            if !self.state.next.get(s).is_some() {
+                                *self.state.next.at(s)?
+                            } else if *self.state.next.at(s)? <= snapshot.from {
+                                rt::add(snapshot.index, 1)?
+                            } else {
+                                self.constants
+                                    .max(
+                                        *self.state.next.at(s)?,
+                                        rt::add(*rt::needed(&up_to)?.at(s)?, 1)?,
+                                    )
+                            },
+                        )
+                    },
+                )?;
+                Ok(())
+            }
+
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, raftkv.tla:317
+            /// Macro `BeginRound()`, raftkv.tla:511
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -2849,19 +5211,27 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `wanted`,
             /// sent as `inSpite`, marks an election for a leadership transfer, which overrides lease promises.
             ///
-            /// Macro `AskForVotes(wanted)`, raftkv.tla:326
+            /// Macro `AskForVotes(wanted)`, raftkv.tla:520
             fn ask_for_votes(
                 &mut self,
                 section: &mut rt::Section,
                 wanted: bool,
             ) -> rt::Step<()> {
-                self.state.votes = rt::Set::<i64>::from([self.id]);
+                let configuration = self.configuration.read(section, &())?;
+                let identity = self.identity.read(section, &())?;
+                self.state.votes = rt::function(
+                    &rt::intersection(
+                        &rt::Set::<i64>::from([self.id]),
+                        &configuration.voters,
+                    ),
+                    |s| Ok(identity.disk),
+                )?;
                 let term = self.term.read(section, &())?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
-                let value = rt::function(
+                let messages = rt::function(
                     &rt::difference(
-                        self.servers.try_get()?,
+                        &configuration.voters,
                         &rt::Set::<i64>::from([self.id]),
                     ),
                     |s| -> rt::Eval<Message> {
@@ -2875,11 +5245,11 @@ mod model {
                         })
                     },
                 )?;
-                self.send.write(section, &(), value)?;
+                self.send(section, messages)?;
                 Ok(())
             }
 
-            /// Macro `StartElection(wanted)`, raftkv.tla:333
+            /// Macro `StartElection(wanted)`, raftkv.tla:527
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -2896,55 +5266,429 @@ mod model {
                 Ok(())
             }
 
-            /// Becomes the leader and appends a no-op entry, whose commit also commits the entries of earlier terms.
+            /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `Lead()`, raftkv.tla:343
-            fn lead(&mut self, section: &mut rt::Section) -> rt::Step<()> {
-                self.state.role = Role::Leader;
-                self.leader.write(section, &(), self.id)?;
-                self.state.handing = false;
-                let snapshot = self.snapshot.read(section, &())?;
+            /// Macro `AppendChange(change)`, raftkv.tla:537
+            fn append_change(
+                &mut self,
+                section: &mut rt::Section,
+                change: &rt::Seq<Configuration>,
+            ) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
-                self.state.first = rt::add(self.constants.last(&snapshot, &log)?, 1)?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let index: rt::Eval<i64> = rt::deferred(|| rt::add(
+                    self.constants.last(&snapshot, &all)?,
+                    1,
+                ));
                 let term = self.term.read(section, &())?;
-                self.state.fresh = rt::Seq::<
-                    Entry,
-                >::from([
-                    Entry {
-                        term,
-                        members: self.constants.members(&snapshot, &log)?,
-                        request: self.constants.no_request(),
+                let entry = Entry {
+                    term,
+                    request: self.constants.no_request(),
+                    origin: NOBODY,
+                    end: self
+                        .constants
+                        .end_at(&snapshot, &all, rt::subtract(index.clone()?, 1)?)?,
+                    change: if change.is_empty() {
+                        rt::Seq::<Configuration>::new()
+                    } else {
+                        rt::Seq::<
+                            Configuration,
+                        >::from([
+                            Configuration {
+                                index: index.clone()?,
+                                ..change.at(1)?.clone()
+                            },
+                        ])
                     },
-                ]);
-                self.state.next = rt::function(
-                    self.servers.try_get()?,
-                    |s| Ok(self.state.first),
-                )?;
-                self.state.r#match = rt::function(self.servers.try_get()?, |s| Ok(0))?;
-                self.state.heard = rt::function(self.servers.try_get()?, |s| Ok(0))?;
-                self.state.resent = rt::function(self.servers.try_get()?, |s| Ok(0))?;
-                let to = rt::difference(
-                    self.servers.try_get()?,
+                };
+                self.state.fresh.push(entry.clone());
+                let configuration = self.configuration.read(section, &())?;
+                let value = self
+                    .constants
+                    .newest(&configuration, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                self.configuration.write(section, &(), value)?;
+                let configuration = self.configuration.read(section, &())?;
+                let others = rt::difference(
+                    &rt::domain(&configuration.members),
                     &rt::Set::<i64>::from([self.id]),
                 );
-                self.replicate(section, &to)?;
+                self.state.next = rt::function(
+                    &others,
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.next.get(s) {
+                                Some(tested) => *tested,
+                                None => index.clone()?,
+                            },
+                        )
+                    },
+                )?;
+                self.state.r#match = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.r#match, *s)),
+                )?;
+                self.state.heard = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.heard, *s)),
+                )?;
+                self.state.resent = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                )?;
+                self.replicate(section, &others)?;
                 Ok(())
             }
 
-            /// Steps down to follower in a newer term. A deposed leader persists the entries that it has already sent.
+            /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `Join(newer)`, raftkv.tla:357
-            fn join(&mut self, section: &mut rt::Section, newer: i64) -> rt::Step<()> {
-                self.term.write(section, &(), newer)?;
-                self.vote.write(section, &(), NOBODY)?;
-                self.state.role = Role::Follower;
-                self.leader.write(section, &(), NOBODY)?;
-                self.state.reads = rt::Seq::<Read>::new();
-                if !self.state.fresh.is_empty() {
+            /// Macro `AppendChange(change)`, raftkv.tla:537
+            fn append_change_2(
+                &mut self,
+                section: &mut rt::Section,
+                configuration: &Configuration,
+                m_from: i64,
+                disk: i64,
+            ) -> rt::Step<()> {
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let index: rt::Eval<i64> = rt::deferred(|| rt::add(
+                    self.constants.last(&snapshot, &all)?,
+                    1,
+                ));
+                let term = self.term.read(section, &())?;
+                let entry = Entry {
+                    term,
+                    request: self.constants.no_request(),
+                    origin: NOBODY,
+                    end: self
+                        .constants
+                        .end_at(&snapshot, &all, rt::subtract(index.clone()?, 1)?)?,
+                    change: if rt::Seq::<
+                        Configuration,
+                    >::from([
+                            self
+                                .constants
+                                .bound(configuration.clone(), &rt::single(&m_from, &disk))?,
+                        ])
+                        .is_empty()
+                    {
+                        rt::Seq::<Configuration>::new()
+                    } else {
+                        rt::Seq::<
+                            Configuration,
+                        >::from([
+                            Configuration {
+                                index: index.clone()?,
+                                ..(
+                                    self
+                                        .constants
+                                        .bound(configuration.clone(), &rt::single(&m_from, &disk))?,
+                                )
+                                    .0
+                            },
+                        ])
+                    },
+                };
+                self.state.fresh.push(entry.clone());
+                let configuration_2 = self.configuration.read(section, &())?;
+                let value = self
+                    .constants
+                    .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                self.configuration.write(section, &(), value)?;
+                let configuration_3 = self.configuration.read(section, &())?;
+                let others = rt::difference(
+                    &rt::domain(&configuration_3.members),
+                    &rt::Set::<i64>::from([self.id]),
+                );
+                self.state.next = rt::function(
+                    &others,
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.next.get(s) {
+                                Some(tested) => *tested,
+                                None => index.clone()?,
+                            },
+                        )
+                    },
+                )?;
+                self.state.r#match = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.r#match, *s)),
+                )?;
+                self.state.heard = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.heard, *s)),
+                )?;
+                self.state.resent = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                )?;
+                self.replicate(section, &others)?;
+                Ok(())
+            }
+
+            /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
+            ///
+            /// Macro `AppendChange(change)`, raftkv.tla:537
+            fn append_change_3(
+                &mut self,
+                section: &mut rt::Section,
+                configuration: &Configuration,
+                m_from: i64,
+            ) -> rt::Step<()> {
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let index: rt::Eval<i64> = rt::deferred(|| rt::add(
+                    self.constants.last(&snapshot, &all)?,
+                    1,
+                ));
+                let term = self.term.read(section, &())?;
+                let entry = Entry {
+                    term,
+                    request: self.constants.no_request(),
+                    origin: NOBODY,
+                    end: self
+                        .constants
+                        .end_at(&snapshot, &all, rt::subtract(index.clone()?, 1)?)?,
+                    change: if rt::Seq::<
+                        Configuration,
+                    >::from([
+                            self
+                                .constants
+                                .reconfigured(
+                                    configuration.clone(),
+                                    &self.constants.new_order(&PROMOTE, m_from),
+                                )?,
+                        ])
+                        .is_empty()
+                    {
+                        rt::Seq::<Configuration>::new()
+                    } else {
+                        rt::Seq::<
+                            Configuration,
+                        >::from([
+                            Configuration {
+                                index: index.clone()?,
+                                ..(
+                                    self
+                                        .constants
+                                        .reconfigured(
+                                            configuration.clone(),
+                                            &self.constants.new_order(&PROMOTE, m_from),
+                                        )?,
+                                )
+                                    .0
+                            },
+                        ])
+                    },
+                };
+                self.state.fresh.push(entry.clone());
+                let configuration_2 = self.configuration.read(section, &())?;
+                let value = self
+                    .constants
+                    .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                self.configuration.write(section, &(), value)?;
+                let configuration_3 = self.configuration.read(section, &())?;
+                let others = rt::difference(
+                    &rt::domain(&configuration_3.members),
+                    &rt::Set::<i64>::from([self.id]),
+                );
+                self.state.next = rt::function(
+                    &others,
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.next.get(s) {
+                                Some(tested) => *tested,
+                                None => index.clone()?,
+                            },
+                        )
+                    },
+                )?;
+                self.state.r#match = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.r#match, *s)),
+                )?;
+                self.state.heard = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.heard, *s)),
+                )?;
+                self.state.resent = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                )?;
+                self.replicate(section, &others)?;
+                Ok(())
+            }
+
+            /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
+            ///
+            /// Macro `AppendChange(change)`, raftkv.tla:537
+            fn append_change_4(
+                &mut self,
+                section: &mut rt::Section,
+                configuration: &Configuration,
+                order: &Order,
+            ) -> rt::Step<()> {
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let index: rt::Eval<i64> = rt::deferred(|| rt::add(
+                    self.constants.last(&snapshot, &all)?,
+                    1,
+                ));
+                let term = self.term.read(section, &())?;
+                let entry = Entry {
+                    term,
+                    request: self.constants.no_request(),
+                    origin: NOBODY,
+                    end: self
+                        .constants
+                        .end_at(&snapshot, &all, rt::subtract(index.clone()?, 1)?)?,
+                    change: if rt::Seq::<
+                        Configuration,
+                    >::from([self.constants.reconfigured(configuration.clone(), order)?])
+                        .is_empty()
+                    {
+                        rt::Seq::<Configuration>::new()
+                    } else {
+                        rt::Seq::<
+                            Configuration,
+                        >::from([
+                            Configuration {
+                                index: index.clone()?,
+                                ..(
+                                    self.constants.reconfigured(configuration.clone(), order)?,
+                                )
+                                    .0
+                            },
+                        ])
+                    },
+                };
+                self.state.fresh.push(entry.clone());
+                let configuration_2 = self.configuration.read(section, &())?;
+                let value = self
+                    .constants
+                    .newest(&configuration_2, &rt::Seq::<Entry>::from([entry.clone()]))?;
+                self.configuration.write(section, &(), value)?;
+                let configuration_3 = self.configuration.read(section, &())?;
+                let others = rt::difference(
+                    &rt::domain(&configuration_3.members),
+                    &rt::Set::<i64>::from([self.id]),
+                );
+                self.state.next = rt::function(
+                    &others,
+                    |s| -> rt::Eval<i64> {
+                        Ok(
+                            match self.state.next.get(s) {
+                                Some(tested) => *tested,
+                                None => index.clone()?,
+                            },
+                        )
+                    },
+                )?;
+                self.state.r#match = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.r#match, *s)),
+                )?;
+                self.state.heard = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.heard, *s)),
+                )?;
+                self.state.resent = rt::function(
+                    &others,
+                    |s| Ok(self.constants.reached(&self.state.resent, *s)),
+                )?;
+                self.replicate(section, &others)?;
+                Ok(())
+            }
+
+            /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
+            /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
+            ///
+            /// Macro `Lead()`, raftkv.tla:556
+            fn lead(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+                self.state.role = Role::Leader;
+                self.leader.write(section, &(), self.id)?;
+                self.quorum.write(section, &(), true)?;
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                self.state.first = rt::add(self.constants.last(&snapshot, &log)?, 1)?;
+                let configuration = self.configuration.read(section, &())?;
+                self.state.silent = rt::difference(
+                    &rt::domain(&configuration.members),
+                    &rt::union(
+                        &rt::domain(&self.state.votes),
+                        &rt::Set::<i64>::from([self.id]),
+                    ),
+                );
+                let identity = self.identity.read(section, &())?;
+                let founded: rt::Eval<Configuration> = rt::deferred(|| {
+                    let mut changed_2 = self
+                        .constants
+                        .bound(configuration.clone(), &self.state.votes)?;
+                    changed_2.cluster = if changed_2.cluster == 0 {
+                        identity.cluster
+                    } else {
+                        changed_2.cluster
+                    };
+                    Ok(changed_2)
+                });
+                let change = if *rt::needed(&founded)? == configuration {
+                    rt::Seq::<Configuration>::new()
+                } else {
+                    rt::Seq::<Configuration>::from([founded.clone()?])
+                };
+                self.append_change(section, &change)?;
+                Ok(())
+            }
+
+            /// Becomes a follower without a leader. A deposed leader persists the entries that it has already sent.
+            ///
+            /// Macro `StepDown()`, raftkv.tla:568
+            fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+                if self.state.role == Role::Leader {
+                    self.election.write(section, &(), true)?;
                     let log = self.log.read(section, &())?;
                     self.log.write(section, &(), rt::concat(&log, &self.state.fresh))?;
                     self.state.fresh = rt::Seq::<Entry>::new();
+                    self.state.handing = false;
+                    self.state.heir = NOBODY;
+                    self.state.active = rt::Set::<i64>::new();
+                    self.state.silent = rt::Set::<i64>::new();
+                    self.state.next = self.constants.none_reached()?;
+                    self.state.r#match = self.constants.none_reached()?;
+                    self.state.heard = self.constants.none_reached()?;
+                    self.state.resent = self.constants.none_reached()?;
                 }
+                self.state.role = Role::Follower;
+                self.leader.write(section, &(), NOBODY)?;
+                self.state.reads = rt::Seq::<Read>::new();
+                Ok(())
+            }
+
+            /// Steps down to follower in a newer term.
+            ///
+            /// Macro `Join(newer)`, raftkv.tla:581
+            fn join(&mut self, section: &mut rt::Section, newer: i64) -> rt::Step<()> {
+                self.term.write(section, &(), newer)?;
+                self.vote.write(section, &(), NOBODY)?;
+                self.step_down(section)?;
+                Ok(())
+            }
+
+            /// Macro `Halt(reason)`, raftkv.tla:587
+            fn halt(
+                &mut self,
+                section: &mut rt::Section,
+                reason: rt::Str,
+            ) -> rt::Step<()> {
+                self.step_down(section)?;
+                self.state.role = Role::Halted;
+                self.election.write(section, &(), true)?;
+                self.fate.write(section, &(), reason)?;
                 Ok(())
             }
 
@@ -2952,22 +5696,21 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, raftkv.tla:372
+            /// Macro `Commit()`, raftkv.tla:597
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let index = self
                     .constants
                     .by_quorum(
-                        &{
-                            let mut changed_2 = self.state.r#match.clone();
-                            *changed_2.at_mut(&self.id)? = self
-                                .constants
-                                .last(&snapshot, &log)?;
-                            changed_2
-                        },
-                        &self.constants.members(&snapshot, &all)?,
+                        &rt::with_entry(
+                            self.id,
+                            self.constants.last(&snapshot, &log)?,
+                            self.state.r#match.clone(),
+                        ),
+                        &configuration.voters,
                     )?;
                 let term = self.term.read(section, &())?;
                 if index > self.state.commit
@@ -2981,7 +5724,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, raftkv.tla:383
+            /// Macro `HandleRequestVote(m)`, raftkv.tla:608
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -2996,12 +5739,13 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let term = self.term.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 let leader = self.leader.read(section, &())?;
                 let vote = self.vote.read(section, &())?;
                 let granted = (m_last_term > self.constants.last_term(&snapshot, &log)?
                     || (m_last_term == self.constants.last_term(&snapshot, &log)?
                         && m_last >= self.constants.last(&snapshot, &log)?))
-                    && m_term == term
+                    && m_term == term && !configuration.voters.is_empty()
                     && (if m_ballot > term {
                         leader == NOBODY
                     } else {
@@ -3015,16 +5759,16 @@ mod model {
                 // A rejection is sent only to a candidate with a stale term, which learns the current term from it.
                 let term = self.term.read(section, &())?;
                 if granted || m_term < term {
-                    let value = rt::function(
-                        &rt::Set::<i64>::from([m_from]),
-                        |s| Ok(Message::Vote {
+                    let messages = rt::single(
+                        &m_from,
+                        &Message::Vote {
                             from: self.id,
                             term,
                             ballot: m_ballot,
                             granted,
-                        }),
-                    )?;
-                    self.send.write(section, &(), value)?;
+                        },
+                    );
+                    self.send(section, messages)?;
                 }
                 Ok(())
             }
@@ -3032,7 +5776,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m)`, raftkv.tla:404
+            /// Macro `HandleVote(m, disk)`, raftkv.tla:628
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -3040,19 +5784,24 @@ mod model {
                 m_from: i64,
                 m_granted: bool,
                 m_term: i64,
+                disk: i64,
             ) -> rt::Step<()> {
                 let term = self.term.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
                 if self.state.role == Role::Candidate && m_granted && m_term == term
                     && m_ballot == self.state.ballot
+                    && self.constants.counts(&configuration, m_from, disk)?
                 {
-                    self.state.votes.insert(m_from);
-                    let snapshot = self.snapshot.read(section, &())?;
-                    let log = self.log.read(section, &())?;
+                    self.state.votes = rt::with_entry(
+                        m_from,
+                        disk,
+                        self.state.votes.clone(),
+                    );
                     if self
                         .constants
                         .is_quorum(
-                            &self.state.votes,
-                            &self.constants.members(&snapshot, &log)?,
+                            &rt::domain(&self.state.votes),
+                            &configuration.voters,
                         )?
                     {
                         if self.state.ballot > term {
@@ -3065,14 +5814,17 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, raftkv.tla:417
+            /// Macro `FollowLeader(m)`, raftkv.tla:641
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
                 m_from: i64,
             ) -> rt::Step<()> {
                 self.state.role = Role::Follower;
-                self.leader.write(section, &(), m_from)?;
+                let leader = self.leader.read(section, &())?;
+                if leader != m_from {
+                    self.leader.write(section, &(), m_from)?;
+                }
                 self.election.write(section, &(), true)?;
                 if self.constants.lease_reads {
                     self.promise.write(section, &(), m_from)?;
@@ -3080,16 +5832,51 @@ mod model {
                 Ok(())
             }
 
-            /// `fits` is the consistency check on prevLogIndex (`previous`) and prevLogTerm. If it fails, the response's `index`
-            /// is a hint: the leader should resume after that entry.
+            /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `HandleAppendEntries(m)`, raftkv.tla:428
+            /// Macro `Witness(indices)`, raftkv.tla:653
+            fn witness(
+                &mut self,
+                section: &mut rt::Section,
+                indices: rt::Function<i64, i64>,
+            ) -> rt::Step<()> {
+                let known = indices;
+                let held = self.held.read(section, &())?;
+                if known != held
+                    && rt::exists(
+                        &rt::domain(&known),
+                        |disk| Ok(
+                            *known.at(disk)? > self.constants.reached(&held, *disk),
+                        ),
+                    )?
+                {
+                    let value = rt::function(
+                        &rt::domain(&known),
+                        |disk| -> rt::Eval<i64> {
+                            Ok(
+                                self
+                                    .constants
+                                    .max(*known.at(disk)?, self.constants.reached(&held, *disk)),
+                            )
+                        },
+                    )?;
+                    self.held.write(section, &(), value)?;
+                }
+                Ok(())
+            }
+
+            /// `fits` is the consistency check on prevLogIndex (`previous`) and prevLogTerm. If it fails, the response's `index`
+            /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
+            /// server may lead the current term.
+            ///
+            /// Macro `HandleAppendEntries(m)`, raftkv.tla:664
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
                 m_commit: i64,
                 m_entries: &rt::Seq<Entry>,
                 m_from: i64,
+                m_held: &rt::Function<i64, i64>,
                 m_previous: i64,
                 m_previous_term: i64,
                 m_round: i64,
@@ -3110,6 +5897,7 @@ mod model {
                 ));
                 if m_term == term {
                     self.follow_leader(section, m_from)?;
+                    self.witness(section, m_held.clone())?;
                 }
                 if fits.clone()? {
                     let snapshot = self.snapshot.read(section, &())?;
@@ -3127,6 +5915,23 @@ mod model {
                             m_entries,
                         );
                         self.log.write(section, &(), value)?;
+                        let configuration = self.configuration.read(section, &())?;
+                        if configuration.index > m_previous {
+                            let snapshot = self.snapshot.read(section, &())?;
+                            let log = self.log.read(section, &())?;
+                            let value = self
+                                .constants
+                                .newest(&snapshot.configuration, &log)?;
+                            self.configuration.write(section, &(), value)?;
+                        } else if rt::exists(
+                            &rt::range(1, rt::len(m_entries))?,
+                            |i| Ok(self.constants.is_change(m_entries.at(*i)?)),
+                        )? {
+                            let value = self
+                                .constants
+                                .newest(&configuration, m_entries)?;
+                            self.configuration.write(section, &(), value)?;
+                        }
                     }
                     self.state.commit = self
                         .constants
@@ -3135,33 +5940,31 @@ mod model {
                             self.constants.min(m_commit, until.clone()?),
                         );
                 }
-                let term = self.term.read(section, &())?;
-                let snapshot = self.snapshot.read(section, &())?;
-                let log = self.log.read(section, &())?;
-                let value = rt::function(
-                    &rt::Set::<i64>::from([m_from]),
-                    |s| -> rt::Eval<Message> {
-                        Ok(Message::Appended {
-                            from: self.id,
-                            term,
-                            fits: fits.clone()?,
-                            round: m_round,
-                            index: if fits.clone()? {
-                                until.clone()?
-                            } else if m_previous > self.constants.last(&snapshot, &log)?
-                            {
-                                self.constants.last(&snapshot, &log)?
-                            } else {
-                                self.state.commit
-                            },
-                        })
+                let term_2 = self.term.read(section, &())?;
+                let snapshot_2 = self.snapshot.read(section, &())?;
+                let log_2 = self.log.read(section, &())?;
+                let messages = rt::single(
+                    &m_from,
+                    &Message::Appended {
+                        from: self.id,
+                        term: term_2,
+                        fits: fits.clone()?,
+                        round: if m_term == term_2 { m_round } else { rt::negate(1)? },
+                        index: if fits.clone()? {
+                            until.clone()?
+                        } else if m_previous > self.constants.last(&snapshot_2, &log_2)?
+                        {
+                            self.constants.last(&snapshot_2, &log_2)?
+                        } else {
+                            self.state.commit
+                        },
                     },
-                )?;
-                self.send.write(section, &(), value)?;
+                );
+                self.send(section, messages)?;
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:448
+            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:690
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -3196,19 +5999,202 @@ mod model {
                         self.state.commit = m_snapshot.index;
                         self.state.applied = m_snapshot.index;
                         self.machine.write(section, &(), m_snapshot.machine.clone())?;
+                        self.settled
+                            .write(section, &(), m_snapshot.configuration.clone())?;
+                        let settled = self.settled.read(section, &())?;
+                        let log = self.log.read(section, &())?;
+                        let value = self.constants.newest(&settled, &log)?;
+                        self.configuration.write(section, &(), value)?;
+                        let value = Mark {
+                            index: self.state.applied,
+                            term: m_snapshot.term,
+                            commit: self.state.commit,
+                        };
+                        self.mark.write(section, &(), value)?;
                     }
-                    let term = self.term.read(section, &())?;
-                    let value = rt::function(
-                        &rt::Set::<i64>::from([m_from]),
-                        |s| Ok(Message::Appended {
+                    let term_2 = self.term.read(section, &())?;
+                    let messages = rt::single(
+                        &m_from,
+                        &Message::Appended {
                             from: self.id,
-                            term,
+                            term: term_2,
                             fits: true,
                             round: m_round,
                             index: m_snapshot.index,
-                        }),
-                    )?;
-                    self.send.write(section, &(), value)?;
+                        },
+                    );
+                    self.send(section, messages)?;
+                }
+                Ok(())
+            }
+
+            /// Tells the target of a leadership transfer to start an election, once its log is complete.
+            ///
+            /// Macro `OfferLeadership()`, raftkv.tla:712
+            fn offer_leadership(&mut self, section: &mut rt::Section) -> rt::Step<()> {
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                if *self.state.r#match.at(&self.state.heir)?
+                    == self
+                        .constants
+                        .last(&snapshot, &rt::concat(&log, &self.state.fresh))?
+                {
+                    self.state.handing = true;
+                    let term = self.term.read(section, &())?;
+                    let messages = rt::single(
+                        &self.state.heir,
+                        &Message::TimeoutNow {
+                            from: self.id,
+                            term,
+                        },
+                    );
+                    self.send(section, messages)?;
+                }
+                Ok(())
+            }
+
+            /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
+            ///
+            /// Macro `HandOver(to)`, raftkv.tla:720
+            fn hand_over(&mut self, section: &mut rt::Section, to: i64) -> rt::Step<()> {
+                self.state.heir = to;
+                self.quorum.write(section, &(), true)?;
+                self.offer_leadership(section)?;
+                Ok(())
+            }
+
+            /// Carries out an operator's request, or drops it. A change waits until the previous change and an entry of the
+            /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
+            /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
+            ///
+            /// Macro `HandleOrder(order)`, raftkv.tla:729
+            fn handle_order(
+                &mut self,
+                section: &mut rt::Section,
+                m_from: i64,
+            ) -> rt::Step<()> {
+                let s = self.constants.new_order(&PROMOTE, m_from).server;
+                let configuration = self.configuration.read(section, &())?;
+                let rest = rt::difference(
+                    &configuration.voters,
+                    &rt::Set::<
+                        i64,
+                    >::from([self.constants.new_order(&PROMOTE, m_from).server]),
+                );
+                if self.state.role == Role::Leader
+                    && configuration.voters.contains(&self.id)
+                    && self.state.heir == NOBODY
+                    && (self.constants.new_order(&PROMOTE, m_from).base == 0
+                        || self.constants.new_order(&PROMOTE, m_from).base
+                            == configuration.index)
+                {
+                    if self.constants.new_order(&PROMOTE, m_from).operation
+                        == MOVE_LEADER
+                    {
+                        if rt::difference(
+                                &configuration.voters,
+                                &rt::Set::<i64>::from([self.id]),
+                            )
+                            .contains(&s)
+                        {
+                            self.hand_over(section, s)?;
+                        }
+                    } else if self.state.commit
+                        >= self.constants.max(self.state.first, configuration.index)
+                        && configuration.members.get(&s).is_some()
+                            == !(self.constants.new_order(&PROMOTE, m_from).operation
+                                == ADD_VOTER
+                                || self.constants.new_order(&PROMOTE, m_from).operation
+                                    == ADD_LEARNER)
+                        && (!(self.constants.new_order(&PROMOTE, m_from).operation
+                            == PROMOTE)
+                            || (!(configuration.voters.contains(&s)
+                                || self.state.silent.contains(&s))
+                                && *self.state.r#match.at(&s)?
+                                    >= self
+                                        .constants
+                                        .max(
+                                            self.state.first,
+                                            rt::subtract(self.state.commit, self.constants.window)?,
+                                        )))
+                        && (!(self.constants.new_order(&PROMOTE, m_from).operation
+                            == REMOVE)
+                            || self
+                                .constants
+                                .is_quorum(
+                                    &rt::filter(
+                                        &rt::difference(&rest, &self.state.silent),
+                                        |v| Ok(self.constants.disk_of(&configuration, *v)? != 0),
+                                    )?,
+                                    &rest,
+                                )?)
+                    {
+                        // AppendChange(<<Reconfigured(configuration, order)>>)
+                        self.append_change_3(section, &configuration, m_from)?;
+                    }
+                }
+                Ok(())
+            }
+
+            /// Carries out an operator's request, or drops it. A change waits until the previous change and an entry of the
+            /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
+            /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
+            ///
+            /// Macro `HandleOrder(order)`, raftkv.tla:729
+            fn handle_order_2(
+                &mut self,
+                section: &mut rt::Section,
+                order: &Order,
+            ) -> rt::Step<()> {
+                let s = order.server;
+                let configuration = self.configuration.read(section, &())?;
+                let rest = rt::difference(
+                    &configuration.voters,
+                    &rt::Set::<i64>::from([order.server]),
+                );
+                if self.state.role == Role::Leader
+                    && configuration.voters.contains(&self.id)
+                    && self.state.heir == NOBODY
+                    && (order.base == 0 || order.base == configuration.index)
+                {
+                    if order.operation == MOVE_LEADER {
+                        if rt::difference(
+                                &configuration.voters,
+                                &rt::Set::<i64>::from([self.id]),
+                            )
+                            .contains(&s)
+                        {
+                            self.hand_over(section, s)?;
+                        }
+                    } else if self.state.commit
+                        >= self.constants.max(self.state.first, configuration.index)
+                        && configuration.members.get(&s).is_some()
+                            == !(order.operation == ADD_VOTER
+                                || order.operation == ADD_LEARNER)
+                        && (!(order.operation == PROMOTE)
+                            || (!(configuration.voters.contains(&s)
+                                || self.state.silent.contains(&s))
+                                && *self.state.r#match.at(&s)?
+                                    >= self
+                                        .constants
+                                        .max(
+                                            self.state.first,
+                                            rt::subtract(self.state.commit, self.constants.window)?,
+                                        )))
+                        && (!(order.operation == REMOVE)
+                            || self
+                                .constants
+                                .is_quorum(
+                                    &rt::filter(
+                                        &rt::difference(&rest, &self.state.silent),
+                                        |v| Ok(self.constants.disk_of(&configuration, *v)? != 0),
+                                    )?,
+                                    &rest,
+                                )?)
+                    {
+                        // AppendChange(<<Reconfigured(configuration, order)>>)
+                        self.append_change_4(section, &configuration, order)?;
+                    }
                 }
                 Ok(())
             }
@@ -3218,7 +6204,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, raftkv.tla:471
+            /// Macro `HandleAppended(m)`, raftkv.tla:752
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -3226,137 +6212,307 @@ mod model {
                 m_from: i64,
                 m_index: i64,
                 m_round: i64,
-                m_term: i64,
             ) -> rt::Step<()> {
-                let term = self.term.read(section, &())?;
-                if self.state.role == Role::Leader && m_term == term {
+                let value = self.constants.max(*self.state.heard.at(&m_from)?, m_round);
+                *self.state.heard.at_mut(&m_from)? = value;
+                let value_2 = rt::union(
+                    &self.state.active,
+                    &rt::Set::<i64>::from([m_from]),
+                );
+                let value_3 = rt::difference(
+                    &self.state.silent,
+                    &rt::Set::<i64>::from([m_from]),
+                );
+                self.state.active = value_2;
+                self.state.silent = value_3;
+                if self.constants.lease_reads {
+                    let value = PromisedWrite {
+                        round: m_round,
+                        heard: m_from,
+                    };
+                    self.promised.write(section, &(), value)?;
+                }
+                if m_fits {
                     let value = self
                         .constants
-                        .max(*self.state.heard.at(&m_from)?, m_round);
-                    *self.state.heard.at_mut(&m_from)? = value;
-                    if self.constants.lease_reads {
-                        let value = PromisedWrite {
-                            round: m_round,
-                            heard: m_from,
-                        };
-                        self.promised.write(section, &(), value)?;
-                    }
-                    if m_fits {
-                        let value = self
-                            .constants
-                            .max(*self.state.r#match.at(&m_from)?, m_index);
-                        *self.state.r#match.at_mut(&m_from)? = value;
-                        self.commit(section)?;
-                    } else if m_round >= *self.state.resent.at(&m_from)? {
-                        self.begin_round(section)?;
-                        let value = rt::add(m_index, 1)?;
-                        *self.state.next.at_mut(&m_from)? = value;
-                        let value = self.state.round;
-                        *self.state.resent.at_mut(&m_from)? = value;
-                    }
-                    let snapshot = self.snapshot.read(section, &())?;
-                    let log = self.log.read(section, &())?;
-                    if *self.state.next.at(&m_from)? <= snapshot.from
-                        || (m_fits && *self.state.r#match.at(&m_from)? < snapshot.from)
-                        || *self.state.next.at(&m_from)?
-                            <= self
-                                .constants
-                                .min(
-                                    self
-                                        .constants
-                                        .last(&snapshot, &rt::concat(&log, &self.state.fresh))?,
-                                    rt::add(
-                                        *self.state.r#match.at(&m_from)?,
-                                        self.constants.window,
-                                    )?,
-                                )
-                    {
-                        self.replicate(section, &rt::Set::<i64>::from([m_from]))?;
+                        .max(*self.state.r#match.at(&m_from)?, m_index);
+                    *self.state.r#match.at_mut(&m_from)? = value;
+                    self.commit(section)?;
+                } else if m_round >= *self.state.resent.at(&m_from)? {
+                    self.begin_round(section)?;
+                    let value = rt::add(m_index, 1)?;
+                    *self.state.next.at_mut(&m_from)? = value;
+                    let value = self.state.round;
+                    *self.state.resent.at_mut(&m_from)? = value;
+                }
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                if *self.state.next.at(&m_from)? <= snapshot.from
+                    || (m_fits && *self.state.r#match.at(&m_from)? < snapshot.from)
+                    || *self.state.next.at(&m_from)?
+                        <= ({
+                            let snapshot_2 = &snapshot;
+                            let log_2 = &all;
+                            let index = *self.state.r#match.at(&m_from)?;
+                            let last = rt::lazy(|| -> rt::Eval<i64> {
+                                self.constants.last(&snapshot, &all)
+                            });
+                            let count = self.constants.window;
+                            let bytes = self.constants.window_bytes;
+                            if index < snapshot_2.from || index >= last.clone()? {
+                                index
+                            } else {
+                                self.constants
+                                    .within(
+                                        snapshot_2,
+                                        log_2,
+                                        rt::add(index, 1)?,
+                                        self.constants.min(last.clone()?, rt::add(index, count)?),
+                                        rt::add(
+                                            self.constants.end_at(snapshot_2, log_2, index)?,
+                                            bytes,
+                                        )?,
+                                    )?
+                            }
+                        })
+                {
+                    self.replicate(section, &rt::Set::<i64>::from([m_from]))?;
+                }
+                if self.state.heir == m_from {
+                    self.offer_leadership(section)?;
+                } else {
+                    let configuration = self.configuration.read(section, &())?;
+                    if configuration.members.at(&m_from)?.promotes {
+                        // HandleOrder(NewOrder(Promote, m.from))
+                        self.handle_order(section, m_from)?;
                     }
                 }
                 Ok(())
             }
 
-            /// Handles a batch of client requests. Writes become log entries. Reads use the ReadIndex protocol: they wait until a
-            /// quorum confirms a new heartbeat round. `leads` means that the leader holds a lease, so no other leader can have
-            /// committed anything and no round is needed.
+            /// Handles a batch of client requests that the server `origin` will answer. Writes become log entries. Reads use the
+            /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
+            /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch)`, raftkv.tla:496
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:783
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
-                batch: rt::Eval<rt::Seq<Request>>,
+                batch: &rt::Seq<Submission>,
+                origin: i64,
             ) -> rt::Step<()> {
-                if self.state.role == Role::Leader {
-                    let writes: rt::Eval<rt::Seq<Request>> = rt::deferred(|| rt::select_seq(
-                        rt::needed(&batch)?,
-                        |item1| Ok(self.constants.is_write(item1)),
-                    ));
-                    let gets: rt::Eval<rt::Seq<Request>> = rt::deferred(|| rt::select_seq(
-                        rt::needed(&batch)?,
-                        |item1| Ok(self.constants.is_read(item1)),
-                    ));
-                    let snapshot = self.snapshot.read(section, &())?;
-                    let log = self.log.read(section, &())?;
-                    let members: rt::Eval<rt::Set<i64>> = rt::deferred(|| {
-                        self
+                let writes: rt::Eval<rt::Seq<Submission>> = rt::deferred(|| rt::select_seq(
+                    batch,
+                    |item1| Ok(self.constants.is_write(item1)),
+                ));
+                let gets: rt::Eval<rt::Seq<Submission>> = rt::deferred(|| rt::select_seq(
+                    batch,
+                    |item1| Ok(self.constants.is_read(item1)),
+                ));
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let end: rt::Eval<i64> = rt::deferred(|| Ok(
+                    if self.state.fresh.is_empty() {
+                        self.constants
+                            .end_at(
+                                &snapshot,
+                                &log,
+                                self.constants.last(&snapshot, &log)?,
+                            )?
+                    } else {
+                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
+                    },
+                ));
+                let promised = self.promised.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                let leads: rt::Eval<bool> = rt::deferred(|| Ok(
+                    !self.state.handing
+                        && self
                             .constants
-                            .members(&snapshot, &rt::concat(&log, &self.state.fresh))
-                    });
-                    let promised = self.promised.read(section, &())?;
-                    let leads: rt::Eval<bool> = rt::deferred(|| Ok(
-                        !self.state.handing
-                            && self
-                                .constants
-                                .is_quorum(
-                                    &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
-                                    rt::needed(&members)?,
+                            .is_quorum(
+                                &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
+                                &configuration.voters,
+                            )?,
+                ));
+                let term = self.term.read(section, &())?;
+                self.state.fresh = rt::concat(
+                    &self.state.fresh,
+                    &rt::seq_function(
+                        &rt::range(1, rt::len(rt::needed(&writes)?))?,
+                        |i| -> rt::Eval<Entry> {
+                            Ok(Entry {
+                                term,
+                                request: rt::needed(&writes)?.at(*i)?.request.clone(),
+                                origin,
+                                end: rt::add(
+                                    end.clone()?,
+                                    rt::needed(&writes)?.at(*i)?.end,
                                 )?,
-                    ));
+                                change: rt::Seq::<Configuration>::new(),
+                            })
+                        },
+                    )?,
+                );
+                if !rt::needed(&gets)?.is_empty() {
+                    if !leads.clone()? {
+                        self.begin_round(section)?;
+                    }
+                    self.state
+                        .reads
+                        .push(Read {
+                            round: if leads.clone()? { 0 } else { self.state.round },
+                            from: self
+                                .constants
+                                .max(self.state.commit, self.state.first),
+                            origin,
+                            requests: rt::seq_function(
+                                &rt::range(1, rt::len(rt::needed(&gets)?))?,
+                                |i| -> rt::Eval<Request> {
+                                    Ok(rt::needed(&gets)?.at(*i)?.request.clone())
+                                },
+                            )?,
+                        });
+                }
+                if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
+                    // Replicate(DOMAIN next)
+                    self.replicate_2(section)?;
+                }
+                Ok(())
+            }
+
+            /// Handles a batch of client requests that the server `origin` will answer. Writes become log entries. Reads use the
+            /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
+            /// lease, so no other leader can have committed anything and no round is needed.
+            ///
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:783
+            fn handle_requests_2(
+                &mut self,
+                section: &mut rt::Section,
+                origin: i64,
+                batch: rt::Eval<rt::Seq<Submission>>,
+            ) -> rt::Step<()> {
+                let writes: rt::Eval<rt::Seq<Submission>> = rt::deferred(|| rt::select_seq(
+                    rt::needed(&batch)?,
+                    |item1| Ok(self.constants.is_write(item1)),
+                ));
+                let gets: rt::Eval<rt::Seq<Submission>> = rt::deferred(|| rt::select_seq(
+                    rt::needed(&batch)?,
+                    |item1| Ok(self.constants.is_read(item1)),
+                ));
+                let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let end: rt::Eval<i64> = rt::deferred(|| Ok(
+                    if self.state.fresh.is_empty() {
+                        self.constants
+                            .end_at(
+                                &snapshot,
+                                &log,
+                                self.constants.last(&snapshot, &log)?,
+                            )?
+                    } else {
+                        self.state.fresh.at(rt::len(&self.state.fresh))?.end
+                    },
+                ));
+                let promised = self.promised.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                let leads: rt::Eval<bool> = rt::deferred(|| Ok(
+                    !self.state.handing
+                        && self
+                            .constants
+                            .is_quorum(
+                                &rt::union(&rt::Set::<i64>::from([self.id]), &promised),
+                                &configuration.voters,
+                            )?,
+                ));
+                let term = self.term.read(section, &())?;
+                self.state.fresh = rt::concat(
+                    &self.state.fresh,
+                    &rt::seq_function(
+                        &rt::range(1, rt::len(rt::needed(&writes)?))?,
+                        |i| -> rt::Eval<Entry> {
+                            Ok(Entry {
+                                term,
+                                request: rt::needed(&writes)?.at(*i)?.request.clone(),
+                                origin,
+                                end: rt::add(
+                                    end.clone()?,
+                                    rt::needed(&writes)?.at(*i)?.end,
+                                )?,
+                                change: rt::Seq::<Configuration>::new(),
+                            })
+                        },
+                    )?,
+                );
+                if !rt::needed(&gets)?.is_empty() {
+                    if !leads.clone()? {
+                        self.begin_round(section)?;
+                    }
+                    self.state
+                        .reads
+                        .push(Read {
+                            round: if leads.clone()? { 0 } else { self.state.round },
+                            from: self
+                                .constants
+                                .max(self.state.commit, self.state.first),
+                            origin,
+                            requests: rt::seq_function(
+                                &rt::range(1, rt::len(rt::needed(&gets)?))?,
+                                |i| -> rt::Eval<Request> {
+                                    Ok(rt::needed(&gets)?.at(*i)?.request.clone())
+                                },
+                            )?,
+                        });
+                }
+                if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
+                    // Replicate(DOMAIN next)
+                    self.replicate_2(section)?;
+                }
+                Ok(())
+            }
+
+            /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
+            /// requests are dropped, and their clients retry.
+            ///
+            /// Macro `PassOn(batch)`, raftkv.tla:805
+            fn pass_on(
+                &mut self,
+                section: &mut rt::Section,
+                batch: &rt::Seq<Submission>,
+            ) -> rt::Step<()> {
+                let forwarded = rt::select_seq(
+                    batch,
+                    |item1| Ok(self.constants.is_forwarded(item1)),
+                )?;
+                let redirected: rt::Eval<rt::Seq<Submission>> = rt::deferred(|| rt::select_seq(
+                    batch,
+                    |item1| Ok(self.constants.is_redirected(item1)),
+                ));
+                let leader = self.leader.read(section, &())?;
+                if !forwarded.is_empty() && leader != NOBODY {
                     let term = self.term.read(section, &())?;
-                    self.state.fresh = rt::concat(
-                        &self.state.fresh,
-                        &rt::seq_function(
-                            &rt::range(1, rt::len(rt::needed(&writes)?))?,
-                            |i| -> rt::Eval<Entry> {
-                                Ok(Entry {
-                                    term,
-                                    members: members.clone()?,
-                                    request: rt::needed(&writes)?.at(*i)?.clone(),
-                                })
-                            },
-                        )?,
+                    let messages = rt::single(
+                        &leader,
+                        &Message::Forward {
+                            from: self.id,
+                            term,
+                            batch: forwarded.clone(),
+                        },
                     );
-                    if !rt::needed(&gets)?.is_empty() {
-                        if !leads.clone()? {
-                            self.begin_round(section)?;
-                        }
-                        self.state
-                            .reads
-                            .push(Read {
-                                round: if leads.clone()? { 0 } else { self.state.round },
-                                from: self
-                                    .constants
-                                    .max(self.state.commit, self.state.first),
-                                requests: gets.clone()?,
-                            });
-                    }
-                    if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
-                        let to = rt::difference(
-                            self.servers.try_get()?,
-                            &rt::Set::<i64>::from([self.id]),
-                        );
-                        self.replicate(section, &to)?;
-                    }
-                } else {
+                    self.send(section, messages)?;
+                }
+                if !rt::needed(&redirected)?.is_empty() {
                     let leader = self.leader.read(section, &())?;
                     let value = rt::seq_function(
-                        &rt::range(1, rt::len(rt::needed(&batch)?))?,
+                        &rt::range(1, rt::len(rt::needed(&redirected)?))?,
                         |i| -> rt::Eval<ReplyRecord> {
                             Ok(
                                 self
                                     .constants
-                                    .redirect_for(rt::needed(&batch)?.at(*i)?, leader),
+                                    .redirect_for(
+                                        &rt::needed(&redirected)?.at(*i)?.request,
+                                        leader,
+                                    ),
                             )
                         },
                     )?;
@@ -3365,42 +6521,389 @@ mod model {
                 Ok(())
             }
 
-            /// A single-server membership change. It waits until the previous change and an entry of the current term are
-            /// committed.
+            /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
+            /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `ChangeMembers(wish)`, raftkv.tla:520
-            fn change_members(
+            /// Macro `HandleCommitted(m)`, raftkv.tla:818
+            fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
-                wish: &Wish,
+                m_index: i64,
+                m_requests: &rt::Seq<Request>,
+                m_term: i64,
             ) -> rt::Step<()> {
-                let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
-                let snapshot = self.snapshot.read(section, &())?;
-                let members = self.constants.members(&snapshot, &all)?;
-                let changed = if wish.decides {
-                    rt::union(&members, &rt::Set::<i64>::from([wish.server]))
+                let term = self.term.read(section, &())?;
+                if self.state.role == Role::Follower && m_term == term {
+                    let snapshot = self.snapshot.read(section, &())?;
+                    let log = self.log.read(section, &())?;
+                    self.state.commit = self
+                        .constants
+                        .learned(&snapshot, &log, self.state.commit, m_index, term)?;
+                    if !m_requests.is_empty() {
+                        self.state
+                            .reads
+                            .push(Read {
+                                round: 0,
+                                from: m_index,
+                                origin: self.id,
+                                requests: m_requests.clone(),
+                            });
+                    }
+                }
+                Ok(())
+            }
+
+            /// Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
+            /// configuration, so that no two leaders can rely on different disks of one member.
+            ///
+            /// Macro `HandleResponse(m, disk)`, raftkv.tla:829
+            fn handle_response(
+                &mut self,
+                section: &mut rt::Section,
+                m_fits: bool,
+                m_from: i64,
+                m_index: i64,
+                m_round: i64,
+                m_term: i64,
+                disk: i64,
+            ) -> rt::Step<()> {
+                let term = self.term.read(section, &())?;
+                if m_term == term && self.state.next.get(&m_from).is_some() {
+                    let configuration = self.configuration.read(section, &())?;
+                    if self.constants.disk_of(&configuration, m_from)? == 0
+                        && self.state.commit
+                            >= self.constants.max(self.state.first, configuration.index)
+                    {
+                        // AppendChange(<<Bound(configuration, m.from :> disk)>>)
+                        self.append_change_2(section, &configuration, m_from, disk)?;
+                    }
+                    let configuration = self.configuration.read(section, &())?;
+                    if self.constants.disk_of(&configuration, m_from)? == disk {
+                        self.handle_appended(section, m_fits, m_from, m_index, m_round)?;
+                    }
+                }
+                Ok(())
+            }
+
+            /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
+            /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
+            ///
+            /// Macro `HandleStanding(theirs)`, raftkv.tla:842
+            fn handle_standing(
+                &mut self,
+                section: &mut rt::Section,
+                theirs: &Configuration,
+            ) -> rt::Step<()> {
+                let identity = self.identity.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                if theirs.retired.contains(&identity.disk)
+                    && !theirs.members.get(&self.id).is_some()
+                    && theirs.index >= configuration.index
+                {
+                    self.halt(section, DISMISSED.clone())?;
                 } else {
-                    rt::difference(&members, &rt::Set::<i64>::from([wish.server]))
-                };
-                if changed != members {
-                    let condition = self.state.commit >= self.state.first
-                        && self.constants.members_at(&snapshot, &all, self.state.commit)?
-                            == members;
-                    section.wait_for(condition)?;
-                    let term = self.term.read(section, &())?;
-                    self.state
-                        .fresh
-                        .push(Entry {
-                            term,
-                            members: changed.clone(),
-                            request: self.constants.no_request(),
-                        });
-                    let to = rt::difference(
-                        self.servers.try_get()?,
-                        &rt::Set::<i64>::from([self.id]),
+                    let snapshot = self.snapshot.read(section, &())?;
+                    let log = self.log.read(section, &())?;
+                    if theirs.cluster != 0 && !theirs.members.get(&self.id).is_some()
+                        && self.constants.last(&snapshot, &log)? == 0
+                    {
+                        self.configuration
+                            .write(
+                                section,
+                                &(),
+                                Configuration {
+                                    voters: rt::Set::<i64>::new(),
+                                    ..configuration.clone()
+                                },
+                            )?;
+                    }
+                }
+                Ok(())
+            }
+
+            /// Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
+            ///
+            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:851
+            fn handle_timeout_now(
+                &mut self,
+                section: &mut rt::Section,
+                m_term: i64,
+            ) -> rt::Step<()> {
+                let term = self.term.read(section, &())?;
+                if self.state.role == Role::Follower && m_term == term {
+                    self.start_election(section, true)?;
+                    let configuration = self.configuration.read(section, &())?;
+                    if configuration.voters == rt::Set::<i64>::from([self.id]) {
+                        self.lead(section)?;
+                    }
+                }
+                Ok(())
+            }
+
+            /// Handles a message from a server of this cluster, whose disk is `disk`.
+            ///
+            /// Macro `HandleMessage(m, disk)`, raftkv.tla:861
+            fn handle_message(
+                &mut self,
+                section: &mut rt::Section,
+                m: &Message,
+                disk_2: i64,
+            ) -> rt::Step<()> {
+                let term = self.term.read(section, &())?;
+                if *m.term() > term {
+                    self.join(section, *m.term())?;
+                }
+                match m {
+                    Message::RequestVote {
+                        ballot: m_ballot,
+                        from: m_from,
+                        in_spite,
+                        last: m_last,
+                        last_term,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_request_vote(
+                            section,
+                            *m_ballot,
+                            *m_from,
+                            *in_spite,
+                            *m_last,
+                            *last_term,
+                            *m_term,
+                        )?;
+                    }
+                    Message::Vote {
+                        ballot: m_ballot,
+                        from: m_from,
+                        granted: m_granted,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_vote(
+                            section,
+                            *m_ballot,
+                            *m_from,
+                            *m_granted,
+                            *m_term,
+                            disk_2,
+                        )?;
+                    }
+                    Message::AppendEntries {
+                        commit: m_commit,
+                        entries: m_entries,
+                        from: m_from,
+                        held: m_held,
+                        previous,
+                        previous_term,
+                        round: m_round,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_append_entries(
+                            section,
+                            *m_commit,
+                            m_entries,
+                            *m_from,
+                            m_held,
+                            *previous,
+                            *previous_term,
+                            *m_round,
+                            *m_term,
+                        )?;
+                    }
+                    Message::Appended {
+                        fits: m_fits,
+                        from: m_from,
+                        index: m_index,
+                        round: m_round,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_response(
+                            section,
+                            *m_fits,
+                            *m_from,
+                            *m_index,
+                            *m_round,
+                            *m_term,
+                            disk_2,
+                        )?;
+                    }
+                    Message::InstallSnapshot {
+                        from: m_from,
+                        round: m_round,
+                        snapshot: m_snapshot,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_install_snapshot(
+                            section,
+                            *m_from,
+                            *m_round,
+                            m_snapshot,
+                            *m_term,
+                        )?;
+                    }
+                    Message::TimeoutNow { term: m_term, .. } => {
+                        self.handle_timeout_now(section, *m_term)?;
+                    }
+                    Message::Forward { batch: m_batch, from: m_from, .. } => {
+                        if self.state.next.get(m_from).is_some()
+                            && self.state.heir == NOBODY
+                        {
+                            self.handle_requests(section, m_batch, *m_from)?;
+                        }
+                    }
+                    Message::Propose { order: m_order, .. } => {
+                        self.handle_order_2(section, m_order)?;
+                    }
+                    Message::Committed {
+                        index: m_index,
+                        requests: m_requests,
+                        term: m_term,
+                        ..
+                    } => {
+                        self.handle_committed(section, *m_index, m_requests, *m_term)?;
+                    }
+                    Message::Standing { configuration: m_configuration, .. } => {
+                        self.handle_standing(section, m_configuration)?;
+                    }
+                    Message::Hello { .. } => {}
+                }
+                Ok(())
+            }
+
+            /// Compares an envelope with this server's own state, and handles its message only if they agree. A peer may not have
+            /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
+            /// opinion of its disk.
+            ///
+            /// Macro `Receive(envelope)`, raftkv.tla:893
+            fn receive(
+                &mut self,
+                section: &mut rt::Section,
+                envelope: &Envelope,
+            ) -> rt::Step<()> {
+                let message = envelope.message.clone();
+                if let Message::Hello { from: message_from, .. } = &message {
+                    let settled = self.settled.read(section, &())?;
+                    let configuration = self.configuration.read(section, &())?;
+                    let messages = rt::single(
+                        message_from,
+                        &Message::Standing {
+                            from: self.id,
+                            term: 0,
+                            configuration: Configuration {
+                                retired: if configuration
+                                    .members
+                                    .get(message_from)
+                                    .is_some()
+                                {
+                                    rt::Set::<i64>::new()
+                                } else {
+                                    settled.retired.clone()
+                                },
+                                ..settled.clone()
+                            },
+                        },
                     );
-                    self.replicate(section, &to)?;
+                    self.send(section, messages)?;
+                }
+                let settled = self.settled.read(section, &())?;
+                if envelope.cluster != settled.cluster && envelope.cluster != 0
+                    && settled.cluster != 0
+                {
+                    self.state.strangers.insert(*message.from());
+                    let configuration = self.configuration.read(section, &())?;
+                    if self
+                        .constants
+                        .is_quorum(&self.state.strangers, &configuration.voters)?
+                    {
+                        self.halt(section, OTHER_CLUSTER.clone())?;
+                    }
+                } else {
+                    let identity = self.identity.read(section, &())?;
+                    let leader = self.leader.read(section, &())?;
+                    let configuration = self.configuration.read(section, &())?;
+                    if envelope.your_disk != identity.disk && envelope.your_disk != 0
+                        && leader == NOBODY
+                        && (settled.cluster == 0
+                            || self.constants.disk_of(&configuration, self.id)?
+                                != identity.disk)
+                    {
+                        self.halt(section, OTHER_DISK.clone())?;
+                    } else {
+                        let snapshot = self.snapshot.read(section, &())?;
+                        let log = self.log.read(section, &())?;
+                        let term = self.term.read(section, &())?;
+                        if envelope.your_disk == identity.disk
+                            && envelope.your_index
+                                > self.constants.last(&snapshot, &log)?
+                            && (*message.term() == 0 || *message.term() >= term)
+                        {
+                            self.halt(section, OLD_COPY.clone())?;
+                        } else {
+                            if self.state.strangers.contains(message.from()) {
+                                self.state.strangers = rt::difference(
+                                    &self.state.strangers,
+                                    &rt::Set::<i64>::from([*message.from()]),
+                                );
+                            }
+                            self.handle_message(section, &message, envelope.disk)?;
+                        }
+                    }
+                }
+                Ok(())
+            }
+
+            /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
+            ///
+            /// Macro `AnnounceRemovals(before)`, raftkv.tla:921
+            fn announce_removals(
+                &mut self,
+                section: &mut rt::Section,
+                before: &Configuration,
+            ) -> rt::Step<()> {
+                let settled = self.settled.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                let messages = rt::function(
+                    &rt::difference(
+                        &rt::domain(&before.members),
+                        &rt::union(
+                            &rt::union(
+                                &rt::domain(&settled.members),
+                                &rt::domain(&configuration.members),
+                            ),
+                            &rt::Set::<i64>::from([self.id]),
+                        ),
+                    ),
+                    |s| Ok(Message::Standing {
+                        from: self.id,
+                        term: 0,
+                        configuration: settled.clone(),
+                    }),
+                )?;
+                self.send(section, messages)?;
+                let settled = self.settled.read(section, &())?;
+                let configuration = self.configuration.read(section, &())?;
+                if !settled.members.get(&self.id).is_some()
+                    && !configuration.members.get(&self.id).is_some()
+                {
+                    // Replicate(DOMAIN next)
+                    self.replicate_2(section)?;
+                    let configuration_2 = self.configuration.read(section, &())?;
+                    let term = self.term.read(section, &())?;
+                    let messages = rt::single(
+                        &self
+                            .constants
+                            .best(&self.state.r#match, &configuration_2.voters)?,
+                        &Message::TimeoutNow {
+                            from: self.id,
+                            term,
+                        },
+                    );
+                    self.send(section, messages)?;
+                    self.halt(section, DISMISSED.clone())?;
                 }
                 Ok(())
             }
@@ -3417,54 +6920,78 @@ mod model {
                 round,
                 heard,
                 resent,
-                reads,
+                active,
+                silent,
+                heir,
                 handing,
+                reads,
+                strangers,
                 commit,
                 applied
-            ) { Start => start, Serve => serve };
+            ) { Start => start, Serve => serve, Leave => leave };
             refs(
-                inbox, send, requests, answer, election, promise, promised, heartbeat, change,
-                transfer, crash, leader, term, vote, log, snapshot, machine
+                inbox, send, requests, answer, election, quorum, promise, promised, heartbeat,
+                change, transfer, crash, loss, origin, mark, fate, identity, term, vote, log,
+                snapshot, held, leader, configuration, settled, machine
             )
         );
         rt::builder!(
             Server(i64),
-            ServerParameters<InboxResource, SendResource, Requests, Answer, Election,
-                PromiseResource, PromisedResource, Heartbeat, ChangeResource, Transfer, Crash,
-                Leader, Term, Vote, Log, SnapshotResource, MachineResource> {
+            ServerParameters<InboxResource, SendResource, Requests, Answer, Election, Quorum,
+                PromiseResource, PromisedResource, Heartbeat, ChangeResource, Transfer, Crash, Loss,
+                OriginResource, MarkResource, Fate, IdentityResource, Term, Vote, Log,
+                SnapshotResource, Held, Leader, ConfigurationResource, Settled, MachineResource> {
                 inbox: InboxResource,
                 send: SendResource,
                 requests: Requests,
                 answer: Answer,
                 election: Election,
+                quorum: Quorum,
                 promise: PromiseResource,
                 promised: PromisedResource,
                 heartbeat: Heartbeat,
                 change: ChangeResource,
                 transfer: Transfer,
                 crash: Crash,
-                leader: Leader,
+                loss: Loss,
+                origin: OriginResource,
+                mark: MarkResource,
+                fate: Fate,
+                identity: IdentityResource,
                 term: Term,
                 vote: Vote,
                 log: Log,
                 snapshot: SnapshotResource,
+                held: Held,
+                leader: Leader,
+                configuration: ConfigurationResource,
+                settled: Settled,
                 machine: MachineResource
-            } where InboxResource: rt::Bound<i64, Message> + Inbox,
-            SendResource: rt::Bound<(), rt::Function<i64, Message>> + Post,
-            Requests: rt::Bound<i64, rt::Seq<Request>, Request> + Queued,
+            } where InboxResource: rt::Bound<i64, Envelope> + Inbox,
+            SendResource: rt::Bound<(), rt::Function<i64, Envelope>> + Post,
+            Requests: rt::Bound<i64, rt::Seq<Submission>> + Submitted,
             Answer: rt::Bound<(), rt::Seq<ReplyRecord>> + Told,
             Election: rt::Bound<(), bool> + Sometimes,
+            Quorum: rt::Bound<(), bool> + Sometimes,
             PromiseResource: rt::Bound<(), bool, i64> + Promise,
             PromisedResource: rt::Bound<(), rt::Set<i64>, PromisedWrite> + Promised,
-            Heartbeat: rt::Bound<(), bool> + Sometimes,
-            ChangeResource: rt::Bound<(), Wish> + Wanted,
+            Heartbeat: rt::Bound<(), bool> + Beat,
+            ChangeResource: rt::Bound<(), Order> + Wanted,
             Transfer: rt::Bound<(), bool> + Sometimes,
             Crash: rt::Bound<(), bool> + Sometimes,
-            Leader: rt::Bound<(), i64> + rt::PlainVariable,
+            Loss: rt::Bound<(), bool> + Sometimes,
+            OriginResource: rt::Bound<(), Beginning> + Origin,
+            MarkResource: rt::Bound<(), Mark> + Marked,
+            Fate: rt::Bound<(), rt::Str> + Reported,
+            IdentityResource: rt::Bound<(), Identity> + rt::PlainVariable,
             Term: rt::Bound<(), i64> + rt::PlainVariable,
             Vote: rt::Bound<(), i64> + rt::PlainVariable,
             Log: rt::Bound<(), rt::Seq<Entry>> + rt::PlainVariable,
             SnapshotResource: rt::Bound<(), Snapshot> + rt::PlainVariable,
+            Held: rt::Bound<(), rt::Function<i64, i64>> + rt::PlainVariable,
+            Leader: rt::Bound<(), i64> + rt::PlainVariable,
+            ConfigurationResource: rt::Bound<(), Configuration> + rt::PlainVariable,
+            Settled: rt::Bound<(), Configuration> + rt::PlainVariable,
             MachineResource: rt::Bound<(), Machine> + rt::PlainVariable
         );
     }
@@ -3476,11 +7003,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:709
+            /// `idle`, raftkv.tla:1188
             Idle,
-            /// `ask`, raftkv.tla:715
+            /// `ask`, raftkv.tla:1194
             Ask,
-            /// `answer`, raftkv.tla:719
+            /// `answer`, raftkv.tla:1198
             Answer,
             Done,
         }
@@ -3490,44 +7017,41 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:707
+            /// `number = 0`, raftkv.tla:1185
             pub number: i64,
-            /// `command`, raftkv.tla:707
+            /// `command`, raftkv.tla:1185
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:707
+            /// `again = FALSE`, raftkv.tla:1185
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:707
+            /// `seen = 0`, raftkv.tla:1185
             pub seen: i64,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:707
+            /// `tried = {}`, raftkv.tla:1185
+            pub tried: rt::Set<i64>,
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1186
             pub server: i64,
         }
 
         /// A client session, with one command in flight. `number` is the command's sequence number, and `seen` the log index
         /// of the latest reply. `again` is TRUE once the command has been resent after a timeout, so that it may be in the log
-        /// twice. The parameter `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
+        /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
+        /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:706
+        /// Archetype `Client`, raftkv.tla:1184
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
             servers: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
             state: State,
             wish: rt::Resource<(), Command>,
-            requests: rt::Resource<i64, rt::Seq<Request>, Request>,
+            requests: rt::Resource<i64, Request>,
             replies: rt::Resource<i64, ReplyRecord>,
             patience: rt::Resource<(), bool>,
             report: rt::Resource<(), Report>,
         }
 
         /// The resources and values that `Client::new` takes.
-        pub struct ClientParameters<
-            WishResource,
-            Requests,
-            Replies,
-            Patience,
-            ReportResource,
-        > {
-            pub wish: WishResource,
+        pub struct ClientParameters<Wish, Requests, Replies, Patience, ReportResource> {
+            pub wish: Wish,
             pub requests: Requests,
             pub replies: Replies,
             pub patience: Patience,
@@ -3541,7 +7065,7 @@ mod model {
                 constants: &::std::sync::Arc<Constants>,
                 parameters: ClientParameters<
                     impl rt::Bound<(), Command> + Asked,
-                    impl rt::Bound<i64, rt::Seq<Request>, Request> + Queued,
+                    impl rt::Bound<i64, Request> + Queued,
                     impl rt::Bound<i64, ReplyRecord> + Reply,
                     impl rt::Bound<(), bool> + Sometimes,
                     impl rt::Bound<(), Report> + Answered,
@@ -3564,6 +7088,7 @@ mod model {
                         command: rt::Slot::Uninit,
                         again: false,
                         seen: 0,
+                        tried: rt::Set::<i64>::new(),
                         server,
                     },
                     wish: rt::Resource::of("wish", parameters.wish),
@@ -3574,11 +7099,11 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:709
+            /// `idle`, raftkv.tla:1188
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
-            //     again := FALSE;
+            //     again := FALSE || tried := {};
             //
             //     ask: …;
             //   };
@@ -3587,10 +7112,11 @@ mod model {
                 self.state.command = rt::Slot::Value(wish);
                 self.state.number = rt::add(self.state.number, 1)?;
                 self.state.again = false;
+                self.state.tried = rt::Set::<i64>::new();
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:715
+            /// `ask`, raftkv.tla:1194
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -3606,7 +7132,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:719
+            /// `answer`, raftkv.tla:1198
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -3632,8 +7158,9 @@ mod model {
             //   } or {
             //     await patience;
             //     again := TRUE;
-            //     with (other \in Servers) {
+            //     with (other \in Servers \ tried) {
             //       server := other;
+            //       tried := IF tried \cup {other} = Servers THEN {} ELSE tried \cup {other};
             //     };
             //     goto ask;
             //   };
@@ -3659,11 +7186,11 @@ mod model {
                                 ReplyRecord::Forgotten { seen: reply_seen, .. }
                                 | ReplyRecord::Answer { seen: reply_seen, .. } => {
                                     self.state.seen = *reply_seen;
-                                    if let ReplyRecord::Answer { outcome, .. } = &reply {
+                                    if let ReplyRecord::Answer { outcome: reply_outcome, .. } = &reply {
                                         let value = Report {
                                             command: command.clone(),
                                             known: true,
-                                            outcome: outcome.clone(),
+                                            outcome: reply_outcome.clone(),
                                         };
                                         self.report.write(section, &(), value)?;
                                         Ok(Label::Idle)
@@ -3688,15 +7215,27 @@ mod model {
                         let patience = self.patience.read(section, &())?;
                         section.wait_for(patience)?;
                         self.state.again = true;
-                        let other = section.pick(self.servers.try_get()?)?;
+                        let other = section
+                            .pick(
+                                &rt::difference(self.servers.try_get()?, &self.state.tried),
+                            )?;
                         self.state.server = other;
+                        self.state.tried = if rt::union(
+                            &self.state.tried,
+                            &rt::Set::<i64>::from([other]),
+                        ) == *self.servers.try_get()?
+                        {
+                            rt::Set::<i64>::new()
+                        } else {
+                            rt::union(&self.state.tried, &rt::Set::<i64>::from([other]))
+                        };
                         Ok(Label::Ask)
                     }
                 }
             }
         }
         rt::archetype!(
-            Client(number, command, again, seen, server) {
+            Client(number, command, again, seen, tried, server) {
                 Idle => idle,
                 Ask => ask,
                 Answer => answer
@@ -3705,14 +7244,14 @@ mod model {
         );
         rt::builder!(
             Client(i64),
-            ClientParameters<WishResource, Requests, Replies, Patience, ReportResource> {
-                wish: WishResource,
+            ClientParameters<Wish, Requests, Replies, Patience, ReportResource> {
+                wish: Wish,
                 requests: Requests,
                 replies: Replies,
                 patience: Patience,
                 report: ReportResource
-            } where WishResource: rt::Bound<(), Command> + Asked,
-            Requests: rt::Bound<i64, rt::Seq<Request>, Request> + Queued,
+            } where Wish: rt::Bound<(), Command> + Asked,
+            Requests: rt::Bound<i64, Request> + Queued,
             Replies: rt::Bound<i64, ReplyRecord> + Reply,
             Patience: rt::Bound<(), bool> + Sometimes,
             ReportResource: rt::Bound<(), Report> + Answered
@@ -3727,19 +7266,21 @@ mod model {
 
         /// An in-memory resource that runs the mapping macro `Inbox` over the variable `network`.
         pub struct InboxOverNetwork {
-            variable: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>>,
+            variable: rt::Shared<
+                rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
+            >,
             constants: ::std::sync::Arc<Constants>,
         }
 
         impl rt::MappingMacro for InboxOverNetwork {
             type Index = i64;
-            type Read = Message;
-            type Write = Message;
+            type Read = Envelope;
+            type Write = Envelope;
             fn read(
                 &mut self,
                 section: &mut rt::Section,
                 index: &i64,
-            ) -> rt::Step<Message> {
+            ) -> rt::Step<Envelope> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 let from = section
                     .pick(
@@ -3748,48 +7289,66 @@ mod model {
                             |s| Ok(!variable.at(s)?.is_empty()),
                         )?,
                     )?;
-                let message = rt::head(variable.at(&from)?)?;
-                let new = rt::tail(variable.at(&from)?)?;
+                let link = variable.at(&from)?.clone();
+                let i = section
+                    .pick(
+                        &rt::filter(
+                            &rt::range(1, rt::len(&link))?,
+                            |i| rt::for_all(
+                                &rt::range(1, rt::subtract(*i, 1)?)?,
+                                |j| Ok(
+                                    link.at(*j)?.message.kind() == MessageKind::InstallSnapshot,
+                                ),
+                            ),
+                        )?,
+                    )?;
+                let new = rt::concat(
+                    rt::sub_seq(&link, 1, rt::subtract(i, 1)?)?,
+                    &rt::sub_seq(&link, rt::add(i, 1)?, rt::len(&link))?,
+                );
                 *variable.at_mut(&from)? = new;
+                let result = link.at(i)?.clone();
                 *self.variable.get_mut(section).at_mut(index)? = variable;
-                Ok(message)
+                Ok(result)
             }
 
             fn write(
                 &mut self,
                 section: &mut rt::Section,
                 index: &i64,
-                value_2: Message,
+                value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:142:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:257:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
         }
         rt::over_variable!(
             InboxOverNetwork: Inbox,
-            rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>
+            rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>
         );
 
         /// An in-memory resource that runs the mapping macro `Post` over the variable `network`.
         pub struct PostOverNetwork {
-            variable: rt::Shared<rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>>,
+            variable: rt::Shared<
+                rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
+            >,
             constants: ::std::sync::Arc<Constants>,
         }
 
         impl rt::MappingMacro for PostOverNetwork {
             type Index = ();
-            type Read = rt::Function<i64, Message>;
-            type Write = rt::Function<i64, Message>;
+            type Read = rt::Function<i64, Envelope>;
+            type Write = rt::Function<i64, Envelope>;
             fn read(
                 &mut self,
                 section: &mut rt::Section,
                 (): &(),
-            ) -> rt::Step<rt::Function<i64, Message>> {
+            ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:150:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:265:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -3797,7 +7356,7 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
                 (): &(),
-                value_2: rt::Function<i64, Message>,
+                value_2: rt::Function<i64, Envelope>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
                 let lost = section
@@ -3810,13 +7369,13 @@ mod model {
                     )?;
                 variable = rt::function(
                     &self.constants.servers()?,
-                    |to| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                    |to| -> rt::Eval<rt::Function<i64, rt::Seq<Envelope>>> {
                         rt::function(
                             &self.constants.servers()?,
-                            |from| -> rt::Eval<rt::Seq<Message>> {
+                            |from| -> rt::Eval<rt::Seq<Envelope>> {
                                 Ok(
                                     if rt::difference(&rt::domain(&value_2), &lost).contains(to)
-                                        && *from == *value_2.at(to)?.from()
+                                        && *from == *value_2.at(to)?.message.from()
                                         && rt::len(variable.at(to)?.at(from)?)
                                             < self.constants.capacity
                                     {
@@ -3835,54 +7394,55 @@ mod model {
         }
         rt::over_variable!(
             PostOverNetwork: Post,
-            rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>
+            rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>
         );
 
-        /// An in-memory resource that runs the mapping macro `Queued` over the variable `requests`.
-        pub struct QueuedOverRequests {
+        /// An in-memory resource that runs the mapping macro `Submitted` over the variable `requests`.
+        pub struct SubmittedOverRequests {
             variable: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
             constants: ::std::sync::Arc<Constants>,
         }
 
-        impl rt::MappingMacro for QueuedOverRequests {
+        impl rt::MappingMacro for SubmittedOverRequests {
             type Index = i64;
-            type Read = rt::Seq<Request>;
-            type Write = Request;
+            type Read = rt::Seq<Submission>;
+            type Write = rt::Seq<Submission>;
             fn read(
                 &mut self,
                 section: &mut rt::Section,
                 index: &i64,
-            ) -> rt::Step<rt::Seq<Request>> {
+            ) -> rt::Step<rt::Seq<Submission>> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
                 section.wait_for(!variable.is_empty())?;
                 let all = variable.clone();
                 variable = rt::Seq::<Request>::new();
+                let result = rt::seq_function(
+                    &rt::range(1, rt::len(&all))?,
+                    |i| -> rt::Eval<Submission> {
+                        Ok(Submission {
+                            request: all.at(*i)?.clone(),
+                            forwards: self.constants.forwarding,
+                            end: *i,
+                        })
+                    },
+                )?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
-                Ok(all)
+                Ok(result)
             }
 
             fn write(
                 &mut self,
                 section: &mut rt::Section,
                 index: &i64,
-                value_2: Request,
+                value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                match section.either_enabled(&[true, self.constants.lossy]) {
-                    0 => {
-                        if rt::len(&variable) < self.constants.capacity {
-                            variable = rt::append(&variable, &value_2);
-                        }
-                    }
-                    _ => {
-                        section.wait_for(self.constants.lossy)?;
-                    }
-                }
+                section.assert(false, "FALSE", "raftkv.tla:288:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
         }
-        rt::over_variable!(QueuedOverRequests: Queued, rt::Function<i64, rt::Seq<Request>>);
+        rt::over_variable!(SubmittedOverRequests: Submitted, rt::Function<i64, rt::Seq<Request>>);
 
         /// An in-memory resource that runs the mapping macro `Told` over the variable `replies`.
         pub struct ToldOverReplies {
@@ -3901,7 +7461,7 @@ mod model {
             ) -> rt::Step<rt::Seq<ReplyRecord>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:212:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:391:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -3977,6 +7537,38 @@ mod model {
             }
         }
         rt::over_variable!(SometimesOverTimeouts: Sometimes, i64);
+
+        /// An in-memory resource that runs the mapping macro `Sometimes` over the variable `checks`.
+        pub struct SometimesOverChecks {
+            variable: rt::Shared<i64>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for SometimesOverChecks {
+            type Index = ();
+            type Read = bool;
+            type Write = bool;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<bool> {
+                let mut variable = self.variable.view(section)?.clone();
+                section.wait_for(variable > 0)?;
+                variable = rt::subtract(variable, 1)?;
+                let result = true;
+                *self.variable.get_mut(section) = variable;
+                Ok(result)
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+                value_2: bool,
+            ) -> rt::Step<()> {
+                let mut variable = self.variable.view(section)?.clone();
+                *self.variable.get_mut(section) = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(SometimesOverChecks: Sometimes, i64);
 
         /// An in-memory resource that runs the mapping macro `Promise` over the variable `promises`.
         pub struct PromiseOverPromises {
@@ -4072,13 +7664,13 @@ mod model {
         }
         rt::over_variable!(PromisedOverPromises: Promised, rt::Function<i64, rt::Set<i64>>);
 
-        /// An in-memory resource that runs the mapping macro `Sometimes` over the variable `heartbeats`.
-        pub struct SometimesOverHeartbeats {
+        /// An in-memory resource that runs the mapping macro `Beat` over the variable `heartbeats`.
+        pub struct BeatOverHeartbeats {
             variable: rt::Shared<i64>,
             constants: ::std::sync::Arc<Constants>,
         }
 
-        impl rt::MappingMacro for SometimesOverHeartbeats {
+        impl rt::MappingMacro for BeatOverHeartbeats {
             type Index = ();
             type Read = bool;
             type Write = bool;
@@ -4086,9 +7678,9 @@ mod model {
                 let mut variable = self.variable.view(section)?.clone();
                 section.wait_for(variable > 0)?;
                 variable = rt::subtract(variable, 1)?;
-                let result = true;
+                let regular = section.pick(&self.constants.beats)?;
                 *self.variable.get_mut(section) = variable;
-                Ok(result)
+                Ok(regular)
             }
 
             fn write(
@@ -4098,11 +7690,12 @@ mod model {
                 value_2: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
+                section.assert(false, "FALSE", "raftkv.tla:329:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
         }
-        rt::over_variable!(SometimesOverHeartbeats: Sometimes, i64);
+        rt::over_variable!(BeatOverHeartbeats: Beat, i64);
 
         /// An in-memory resource that runs the mapping macro `Wanted` over the variable `changes`.
         pub struct WantedOverChanges {
@@ -4112,15 +7705,15 @@ mod model {
 
         impl rt::MappingMacro for WantedOverChanges {
             type Index = ();
-            type Read = Wish;
-            type Write = Wish;
-            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Wish> {
+            type Read = Order;
+            type Write = Order;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Order> {
                 let mut variable = self.variable.view(section)?.clone();
                 section.wait_for(variable > 0)?;
                 variable = rt::subtract(variable, 1)?;
+                let operation = section.pick(&self.constants.operations)?;
                 let server = section.pick(&self.constants.servers()?)?;
-                let decides = section.pick(&rt::booleans())?;
-                let result = Wish { server, decides };
+                let result = self.constants.new_order(&operation, server);
                 *self.variable.get_mut(section) = variable;
                 Ok(result)
             }
@@ -4129,10 +7722,10 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
                 (): &(),
-                value_2: Wish,
+                value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:204:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:343:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -4203,6 +7796,186 @@ mod model {
         }
         rt::over_variable!(SometimesOverCrashes: Sometimes, i64);
 
+        /// An in-memory resource that runs the mapping macro `Sometimes` over the variable `losses`.
+        pub struct SometimesOverLosses {
+            variable: rt::Shared<i64>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for SometimesOverLosses {
+            type Index = ();
+            type Read = bool;
+            type Write = bool;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<bool> {
+                let mut variable = self.variable.view(section)?.clone();
+                section.wait_for(variable > 0)?;
+                variable = rt::subtract(variable, 1)?;
+                let result = true;
+                *self.variable.get_mut(section) = variable;
+                Ok(result)
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+                value_2: bool,
+            ) -> rt::Step<()> {
+                let mut variable = self.variable.view(section)?.clone();
+                *self.variable.get_mut(section) = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(SometimesOverLosses: Sometimes, i64);
+
+        /// An in-memory resource that runs the mapping macro `Origin` over the variable `origins`.
+        pub struct OriginOverOrigins {
+            variable: rt::Shared<rt::Function<i64, i64>>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for OriginOverOrigins {
+            type Index = ();
+            type Read = Beginning;
+            type Write = Beginning;
+            fn read(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+            ) -> rt::Step<Beginning> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let mut variable = self.variable.view(section)?.clone();
+                let disk = rt::add(
+                    process,
+                    rt::multiply(self.constants.num_servers, *variable.at(&process)?)?,
+                )?;
+                let bound = self.constants.founded && *variable.at(&process)? == 0;
+                let founders = if process <= self.constants.founders {
+                    rt::range(1, self.constants.founders)?
+                } else {
+                    rt::Set::<i64>::new()
+                };
+                let new = rt::add(*variable.at(&process)?, 1)?;
+                *variable.at_mut(&process)? = new;
+                let result = Beginning {
+                    identity: Identity {
+                        server: process,
+                        disk,
+                        cluster: disk,
+                    },
+                    configuration: Configuration {
+                        index: 0,
+                        cluster: if bound { 1 } else { 0 },
+                        voters: founders.clone(),
+                        retired: rt::Set::<i64>::new(),
+                        members: rt::function(
+                            &founders,
+                            |s| Ok(Member {
+                                disk: if bound { *s } else { 0 },
+                                ..self.constants.new_member()
+                            }),
+                        )?,
+                    },
+                };
+                *self.variable.get_mut(section) = variable;
+                Ok(result)
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+                value_2: Beginning,
+            ) -> rt::Step<()> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let mut variable = self.variable.view(section)?.clone();
+                section.assert(false, "FALSE", "raftkv.tla:361:14")?;
+                *self.variable.get_mut(section) = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(OriginOverOrigins: Origin, rt::Function<i64, i64>);
+
+        /// An in-memory resource that runs the mapping macro `Marked` over the variable `marks`.
+        pub struct MarkedOverMarks {
+            variable: rt::Shared<rt::Function<i64, Mark>>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for MarkedOverMarks {
+            type Index = ();
+            type Read = Mark;
+            type Write = Mark;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Mark> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let variable = self.variable.view(section)?.clone();
+                let mark = section
+                    .pick(
+                        &rt::Set::<
+                            Mark,
+                        >::from([
+                            self.constants.no_mark(),
+                            variable.at(&process)?.clone(),
+                        ]),
+                    )?;
+                Ok(mark.clone())
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+                value_2: Mark,
+            ) -> rt::Step<()> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let mut variable = self.variable.view(section)?.clone();
+                variable = {
+                    let mut changed_2 = variable.clone();
+                    *changed_2.at_mut(&process)? = Mark {
+                        commit: 0,
+                        ..value_2.clone()
+                    };
+                    changed_2
+                };
+                *self.variable.get_mut(section) = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(MarkedOverMarks: Marked, rt::Function<i64, Mark>);
+
+        /// An in-memory resource that runs the mapping macro `Reported` over the variable `fates`.
+        pub struct ReportedOverFates {
+            variable: rt::Shared<rt::Function<i64, rt::Str>>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for ReportedOverFates {
+            type Index = ();
+            type Read = rt::Str;
+            type Write = rt::Str;
+            fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<rt::Str> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let variable = self.variable.view(section)?.clone();
+                let mut result = None;
+                section.assert(false, "FALSE", "raftkv.tla:380:14")?;
+                result.ok_or(rt::Abort::Retry)
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                (): &(),
+                value_2: rt::Str,
+            ) -> rt::Step<()> {
+                let process = <i64 as rt::Data>::from_value(section.process())?;
+                let mut variable = self.variable.view(section)?.clone();
+                variable = rt::with_entry(process, value_2.clone(), variable.clone());
+                *self.variable.get_mut(section) = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(ReportedOverFates: Reported, rt::Function<i64, rt::Str>);
+
         /// An in-memory resource that runs the mapping macro `Asked` over the variable `history`.
         pub struct AskedOverHistory {
             variable: rt::Shared<rt::Seq<History>>,
@@ -4248,12 +8021,56 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:251:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:430:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
         }
         rt::over_variable!(AskedOverHistory: Asked, rt::Seq<History>);
+
+        /// An in-memory resource that runs the mapping macro `Queued` over the variable `requests`.
+        pub struct QueuedOverRequests {
+            variable: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
+            constants: ::std::sync::Arc<Constants>,
+        }
+
+        impl rt::MappingMacro for QueuedOverRequests {
+            type Index = i64;
+            type Read = Request;
+            type Write = Request;
+            fn read(
+                &mut self,
+                section: &mut rt::Section,
+                index: &i64,
+            ) -> rt::Step<Request> {
+                let variable = self.variable.view(section)?.at(index)?.clone();
+                let mut result = None;
+                section.assert(false, "FALSE", "raftkv.tla:295:14")?;
+                result.ok_or(rt::Abort::Retry)
+            }
+
+            fn write(
+                &mut self,
+                section: &mut rt::Section,
+                index: &i64,
+                value_2: Request,
+            ) -> rt::Step<()> {
+                let mut variable = self.variable.view(section)?.at(index)?.clone();
+                match section.either_enabled(&[true, self.constants.lossy]) {
+                    0 => {
+                        if rt::len(&variable) < self.constants.capacity {
+                            variable = rt::append(&variable, &value_2);
+                        }
+                    }
+                    _ => {
+                        section.wait_for(self.constants.lossy)?;
+                    }
+                }
+                *self.variable.get_mut(section).at_mut(index)? = variable;
+                Ok(())
+            }
+        }
+        rt::over_variable!(QueuedOverRequests: Queued, rt::Function<i64, rt::Seq<Request>>);
 
         /// An in-memory resource that runs the mapping macro `Reply` over the variable `replies`.
         pub struct ReplyOverReplies {
@@ -4285,7 +8102,7 @@ mod model {
                 value_2: ReplyRecord,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:237:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:416:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -4338,7 +8155,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:258:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:437:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -4369,41 +8186,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:754
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1234
             pub network: rt::Shared<
-                rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
+                rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:755
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1235
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:756
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1236
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:757
+            /// `history = <<>>`, raftkv.tla:1237
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:758
+            /// `timeouts = Timeouts`, raftkv.tla:1238
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:759
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1239
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:760
+            /// `heartbeats = Heartbeats`, raftkv.tla:1240
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:761
+            /// `impatience = Impatience`, raftkv.tla:1241
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:762
+            /// `crashes = Crashes`, raftkv.tla:1242
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:763
+            /// `changes = Changes`, raftkv.tla:1243
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:764
+            /// `transfers = Transfers`, raftkv.tla:1244
             pub transfers: rt::Shared<i64>,
-            /// `leader` of `server`, raftkv.tla:766
-            pub leader: rt::OwnVariable<i64, i64>,
-            /// `term` of `server`, raftkv.tla:766
+            /// `checks = Checks`, raftkv.tla:1245
+            pub checks: rt::Shared<i64>,
+            /// `losses = Losses`, raftkv.tla:1246
+            pub losses: rt::Shared<i64>,
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1247
+            pub origins: rt::Shared<rt::Function<i64, i64>>,
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1248
+            pub marks: rt::Shared<rt::Function<i64, Mark>>,
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1249
+            pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
+            /// `identity` of `server`, raftkv.tla:1251
+            pub identity: rt::OwnVariable<i64, Identity>,
+            /// `term` of `server`, raftkv.tla:1251
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:766
+            /// `vote` of `server`, raftkv.tla:1251
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:766
+            /// `log` of `server`, raftkv.tla:1251
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:766
+            /// `snapshot` of `server`, raftkv.tla:1251
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `machine` of `server`, raftkv.tla:766
+            /// `held` of `server`, raftkv.tla:1251
+            pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
+            /// `leader` of `server`, raftkv.tla:1251
+            pub leader: rt::OwnVariable<i64, i64>,
+            /// `configuration` of `server`, raftkv.tla:1251
+            pub configuration: rt::OwnVariable<i64, Configuration>,
+            /// `settled` of `server`, raftkv.tla:1251
+            pub settled: rt::OwnVariable<i64, Configuration>,
+            /// `machine` of `server`, raftkv.tla:1251
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 
@@ -4412,10 +8247,10 @@ mod model {
             pub fn new(constants: &Constants) -> rt::Eval<Self> {
                 let network = rt::function(
                     &constants.servers()?,
-                    |to| -> rt::Eval<rt::Function<i64, rt::Seq<Message>>> {
+                    |to| -> rt::Eval<rt::Function<i64, rt::Seq<Envelope>>> {
                         rt::function(
                             &constants.servers()?,
-                            |from| Ok(rt::Seq::<Message>::new()),
+                            |from| Ok(rt::Seq::<Envelope>::new()),
                         )
                     },
                 )?;
@@ -4438,9 +8273,20 @@ mod model {
                 let crashes = constants.crashes;
                 let changes = constants.changes;
                 let transfers = constants.transfers;
-                let leader = rt::OwnVariable::new(
+                let checks = constants.checks;
+                let losses = constants.losses;
+                let origins = rt::function(&constants.servers()?, |server| Ok(0))?;
+                let marks = rt::function(
                     &constants.servers()?,
-                    |id: i64| Ok(NOBODY),
+                    |server| Ok(constants.no_mark()),
+                )?;
+                let fates = rt::function(
+                    &rt::Set::<i64>::new(),
+                    |server| Ok(DISMISSED.clone()),
+                )?;
+                let identity = rt::OwnVariable::new(
+                    &constants.servers()?,
+                    |id: i64| Ok(constants.no_identity()),
                 )?;
                 let term = rt::OwnVariable::new(&constants.servers()?, |id: i64| Ok(0))?;
                 let vote = rt::OwnVariable::new(
@@ -4454,6 +8300,24 @@ mod model {
                 let snapshot = rt::OwnVariable::new(
                     &constants.servers()?,
                     |id: i64| -> rt::Eval<Snapshot> { constants.no_snapshot() },
+                )?;
+                let held = rt::OwnVariable::new(
+                    &constants.servers()?,
+                    |id: i64| -> rt::Eval<rt::Function<i64, i64>> {
+                        constants.none_reached()
+                    },
+                )?;
+                let leader = rt::OwnVariable::new(
+                    &constants.servers()?,
+                    |id: i64| Ok(NOBODY),
+                )?;
+                let configuration = rt::OwnVariable::new(
+                    &constants.servers()?,
+                    |id: i64| -> rt::Eval<Configuration> { constants.no_configuration() },
+                )?;
+                let settled = rt::OwnVariable::new(
+                    &constants.servers()?,
+                    |id: i64| -> rt::Eval<Configuration> { constants.no_configuration() },
                 )?;
                 let machine = rt::OwnVariable::new(
                     &constants.servers()?,
@@ -4471,11 +8335,20 @@ mod model {
                     crashes: rt::Shared::new(crashes),
                     changes: rt::Shared::new(changes),
                     transfers: rt::Shared::new(transfers),
-                    leader,
+                    checks: rt::Shared::new(checks),
+                    losses: rt::Shared::new(losses),
+                    origins: rt::Shared::new(origins),
+                    marks: rt::Shared::new(marks),
+                    fates: rt::Shared::new(fates),
+                    identity,
                     term,
                     vote,
                     log,
                     snapshot,
+                    held,
+                    leader,
+                    configuration,
+                    settled,
                     machine,
                 })
             }
@@ -4491,26 +8364,32 @@ mod model {
                     let parameters = ServerParameters {
                         inbox: InboxOverNetwork::new(&self.network, constants),
                         send: PostOverNetwork::new(&self.network, constants),
-                        requests: QueuedOverRequests::new(&self.requests, constants),
+                        requests: SubmittedOverRequests::new(&self.requests, constants),
                         answer: ToldOverReplies::new(&self.replies, constants),
                         election: SometimesOverTimeouts::new(&self.timeouts, constants),
+                        quorum: SometimesOverChecks::new(&self.checks, constants),
                         promise: PromiseOverPromises::new(&self.promises, constants),
                         promised: PromisedOverPromises::new(&self.promises, constants),
-                        heartbeat: SometimesOverHeartbeats::new(
-                            &self.heartbeats,
-                            constants,
-                        ),
+                        heartbeat: BeatOverHeartbeats::new(&self.heartbeats, constants),
                         change: WantedOverChanges::new(&self.changes, constants),
                         transfer: SometimesOverTransfers::new(
                             &self.transfers,
                             constants,
                         ),
                         crash: SometimesOverCrashes::new(&self.crashes, constants),
-                        leader: self.leader.of(&id)?,
+                        loss: SometimesOverLosses::new(&self.losses, constants),
+                        origin: OriginOverOrigins::new(&self.origins, constants),
+                        mark: MarkedOverMarks::new(&self.marks, constants),
+                        fate: ReportedOverFates::new(&self.fates, constants),
+                        identity: self.identity.of(&id)?,
                         term: self.term.of(&id)?,
                         vote: self.vote.of(&id)?,
                         log: self.log.of(&id)?,
                         snapshot: self.snapshot.of(&id)?,
+                        held: self.held.of(&id)?,
+                        leader: self.leader.of(&id)?,
+                        configuration: self.configuration.of(&id)?,
+                        settled: self.settled.of(&id)?,
                         machine: self.machine.of(&id)?,
                     };
                     node.spawn_fair(Server::new(id, constants, parameters)?);
@@ -4537,7 +8416,7 @@ mod model {
         #[derive(rt::Serialize, rt::Deserialize)]
         #[serde(crate = "rt::serde")]
         pub struct VariablesSnapshot {
-            pub network: rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
+            pub network: rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             pub requests: rt::Function<i64, rt::Seq<Request>>,
             pub replies: rt::Function<i64, rt::Seq<ReplyRecord>>,
             pub history: rt::Seq<History>,
@@ -4548,18 +8427,28 @@ mod model {
             pub crashes: i64,
             pub changes: i64,
             pub transfers: i64,
-            pub leader: rt::Function<i64, i64>,
+            pub checks: i64,
+            pub losses: i64,
+            pub origins: rt::Function<i64, i64>,
+            pub marks: rt::Function<i64, Mark>,
+            pub fates: rt::Function<i64, rt::Str>,
+            pub identity: rt::Function<i64, Identity>,
             pub term: rt::Function<i64, i64>,
             pub vote: rt::Function<i64, i64>,
             pub log: rt::Function<i64, rt::Seq<Entry>>,
             pub snapshot: rt::Function<i64, Snapshot>,
+            pub held: rt::Function<i64, rt::Function<i64, i64>>,
+            pub leader: rt::Function<i64, i64>,
+            pub configuration: rt::Function<i64, Configuration>,
+            pub settled: rt::Function<i64, Configuration>,
             pub machine: rt::Function<i64, Machine>,
         }
         rt::variables!(
             Variables,
             VariablesSnapshot {
                 network, requests, replies, history, timeouts, promises, heartbeats, impatience,
-                crashes, changes, transfers; leader, term, vote, log, snapshot, machine
+                crashes, changes, transfers, checks, losses, origins, marks, fates; identity, term,
+                vote, log, snapshot, held, leader, configuration, settled, machine
             }
         );
     }

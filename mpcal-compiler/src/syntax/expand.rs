@@ -29,7 +29,7 @@ pub(crate) struct MacroUse {
 pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     let macros: HashMap<Symbol, Macro> = block.macros.iter().map(|m| (m.name.text, m.clone())).collect();
     let imports_restart = block.imports.iter().flat_map(|import| &import.names).any(|name| name.text == RESTART);
-    let mut expander = Expander { macros: &macros, imports_restart, fresh: 0, out };
+    let mut expander = Expander { macros: &macros, imports_restart, out };
     let recursive = block.macros.iter().filter(|m| expander.check_recursion(m)).count();
     if recursive > 0 {
         return false;
@@ -56,7 +56,6 @@ struct Expander<'m, 'd> {
     macros: &'m HashMap<Symbol, Macro>,
     /// `true` if `restart()` is the imported statement, which is left for name resolution to expand.
     imports_restart: bool,
-    fresh: usize,
     out: &'d mut Diagnostics,
 }
 
@@ -136,13 +135,8 @@ impl Expander<'_, '_> {
         let free = args.iter().flat_map(names_in).collect();
         let map = m.parameters.iter().map(|p| p.text).zip(args).collect();
         let mut body = m.body.clone();
-        let mut substitution = Substitution {
-            map: HashMap::new(),
-            free: HashSet::new(),
-            seen: HashSet::new(),
-            fresh: &mut self.fresh,
-            out: self.out,
-        };
+        let mut substitution =
+            Substitution { map: HashMap::new(), free: HashSet::new(), seen: HashSet::new(), out: self.out };
         // The first pass substitutes nothing. It collects the names of the body, which a new name must avoid.
         substitution.stmts(&mut body);
         Substitution { map, free, ..substitution }.stmts(&mut body);
@@ -295,8 +289,6 @@ struct Substitution<'f> {
     free: HashSet<Symbol>,
     /// The names that occur in the macro's body.
     seen: HashSet<Symbol>,
-    /// A counter for generating unique names when a name that the macro's body binds must be renamed.
-    fresh: &'f mut usize,
     out: &'f mut Diagnostics,
 }
 
@@ -410,13 +402,11 @@ impl Substitution<'_> {
             // An operator symbol such as `++` cannot take a suffix, so it becomes a named operator.
             let is_identifier = name.text.chars().all(|c| c.is_alphanumeric() || c == '_');
             let stem = if is_identifier { &*name.text } else { "Op" };
-            let renamed = loop {
-                *self.fresh += 1;
-                let candidate = Symbol::from(format!("{stem}_{}", self.fresh));
-                if !self.free.contains(&candidate) && !self.seen.contains(&candidate) {
-                    break candidate;
-                }
-            };
+            // The numbers restart with each call, so that the uses of a macro can share their generated code.
+            let mut candidates = (1..).map(|number| Symbol::from(format!("{stem}_{number}")));
+            let is_unused = |name: &Symbol| !self.free.contains(name) && !self.seen.contains(name);
+            let renamed = candidates.find(is_unused).expect("only finitely many names are in use");
+            self.seen.insert(renamed);
             let kind = ExprKind::Name(renamed);
             self.map.insert(name.text, Expr { kind, span: name.span });
             name.text = renamed;

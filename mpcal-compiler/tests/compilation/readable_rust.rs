@@ -85,6 +85,15 @@ fn a_function_with_one_entry_is_built_without_a_set() {
 }
 
 #[test]
+fn uses_share_a_method_whatever_their_arguments_read_or_bind() {
+    let macros = "macro Note(v) { with (x = v) { n := x + out; out := x } }";
+    let rust = rust_of("", macros, "a: Note(out); b: Note(n + 1); c: Note(other);");
+    assert_eq!(rust.matches("fn note").count(), 1, "{rust}");
+    let rust = rust_of("", macros, "a: with (x \\in 1..2) { Note(x) }; b: with (x \\in 3..4) { Note(x) };");
+    assert_eq!(rust.matches("fn note").count(), 1, "{rust}");
+}
+
+#[test]
 fn a_quantifier_does_not_capture_a_renamed_local() {
     let macros =
         "macro Inner(c) { with (R = [a |-> 1]) { if (n = 0) { await \\E r \\in {[a |-> 5]} : r.a > R.a + c } } }

@@ -1,8 +1,9 @@
 //! The arguments of a macro call, as arguments of the macro's method.
 //!
 //! A macro substitutes its arguments, whereas a method evaluates them once, before its body. An argument is passed only
-//! if that makes no difference: the macro does not change its value, and it either cannot fail or is evaluated before
-//! the macro can block. Any other argument stays in the body, which makes the method specific to that use.
+//! if that makes no difference: the macro does not change its value before its last use, and it either cannot fail or
+//! is evaluated before the macro can block. Any other argument stays in the body, which makes the method specific to
+//! that use.
 
 use std::collections::HashSet;
 
@@ -19,7 +20,7 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::{free_names, FreeName};
-use crate::ir::normal::{End, Step};
+use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind};
 use crate::ir::types::Type;
 use crate::syntax::expand::MacroUse;
@@ -114,16 +115,18 @@ impl Emitter<'_> {
         let first = occurrences.first()?.expr;
         let mut prefix = Prefix::default();
         self.find_prefix(steps, end, &mut prefix);
+        let copies: HashSet<ExprId> = occurrences.iter().map(|o| o.expr.id).collect();
+        let (before_last_use, end_if_used) = before_last_use(&copies, steps, end);
         let (mut reads, mut moved) = (TokenStream::new(), Vec::new());
         for free in free_names(first, &HashSet::new()) {
             match free {
                 FreeName::Bound(b) if scope.bounds.contains_key(&b) => {}
                 FreeName::Bound(b) => {
                     let read = prefix.reads.iter().find(|read| bound_of(read) == Some(b))?;
-                    reads.extend(self.read_before(read, first, &original, scope)?);
+                    reads.extend(self.read_before(read, first, scope)?);
                     moved.push(b);
                 }
-                FreeName::Variable(v) if !is_changed(v, steps, end, scope) => {}
+                FreeName::Variable(v) if !is_changed(v, before_last_use, end_if_used, scope) => {}
                 FreeName::SelfId => {}
                 FreeName::Variable(_) | FreeName::MappedVariable | FreeName::MappedValue => return None,
             }
@@ -140,7 +143,7 @@ impl Emitter<'_> {
         if may_be_unassigned || !self.is_pure(first, &mut HashSet::new()) || !occurrences.iter().all(is_same) {
             return None;
         }
-        let (bound, copies) = (self.new_bound(), occurrences.iter().map(|o| o.expr.id).collect());
+        let bound = self.new_bound();
         let is_strict = prefix.evaluated.iter().any(|e| {
             let mut e = (*e).clone();
             replace(&mut e, &copies, bound);
@@ -165,16 +168,14 @@ impl Emitter<'_> {
         Some((MacroArgument { name, bound, code: Code { is_computed, ..code }, subject }, reads))
     }
 
-    /// Generates `read`, which `argument` needs, in front of the macro's `body`. Returns `None` if it cannot move.
-    fn read_before(&self, read: &Step, argument: &Expr, body: &Fragment, scope: &mut Scope) -> Option<TokenStream> {
+    /// Generates `read`, which `argument` needs, in front of the macro's body. Returns `None` if it cannot move.
+    fn read_before(&self, read: &Step, argument: &Expr, scope: &mut Scope) -> Option<TokenStream> {
         let Step::Read { bound, parameter, indices, .. } = read else { return None };
         let is_known = |free: FreeName| !matches!(free, FreeName::Bound(b) if !scope.bounds.contains_key(&b));
-        let mut is_written = false;
-        body.block.each_step(&mut |s| is_written |= matches!(s, Step::Write { parameter: p, .. } if p == parameter));
         let is_movable = indices.iter().flat_map(|e| free_names(e, &HashSet::new())).all(is_known)
             && (indices.is_empty() || self.always_uses(argument, *bound))
             && !self.slots.may_be_unassigned(&Expr { kind: ExprKind::Bound(*bound), ..argument.clone() });
-        if is_written || !is_movable {
+        if !is_movable {
             return None;
         }
         let Code { rust: value, ty, .. } = self.read_value(*parameter, indices, scope).0;
@@ -275,6 +276,30 @@ impl Emitter<'_> {
         self.argument_count.set(self.argument_count.get() + 1);
         BoundId(self.model.bounds.len() as u32 + self.argument_count.get())
     }
+}
+
+/// Returns the part of `steps` and `end` that may run before the last of the expressions `copies` is evaluated.
+fn before_last_use<'b>(
+    copies: &HashSet<ExprId>,
+    steps: &'b [Step],
+    end: Option<&'b End>,
+) -> (&'b [Step], Option<&'b End>) {
+    let has_copy = |e: &Expr| e.any(&mut |e| copies.contains(&e.id));
+    let mut is_in_end = false;
+    if let Some(end) = end {
+        Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut |e| is_in_end |= has_copy(e));
+    }
+    if is_in_end {
+        return (steps, end);
+    }
+    let uses_copy = |step: &Step| {
+        let mut found = false;
+        step.each(&mut |step| step.each_expr(&mut |e| found |= has_copy(e)));
+        found
+    };
+    // A step without branches evaluates its expressions before it assigns anything.
+    let count = steps.iter().rposition(uses_copy).map_or(0, |last| last + usize::from(!steps[last].inner().is_empty()));
+    (&steps[..count], None)
 }
 
 /// Returns `true` if the code for `e`, or for the expression around it, depends on the type that its use needs.

@@ -3,10 +3,12 @@
 //! In: a model in normal form. Out: the same model without repeated reads of unmapped variables; the uses of a removed
 //! read refer to the earlier value. Reads through a mapping macro stay, because each may return a different value.
 //!
-//! A value is shared only within one use of a macro, or outside all macros, because a macro becomes a Rust method.
+//! A value is shared only within one use of a macro, or outside all macros, because a macro becomes a Rust method. A
+//! read in a macro's argument counts as the caller's, so that the macro's own code is the same for every use.
 
 use std::collections::{HashMap, HashSet};
 
+use crate::base::source::Span;
 use crate::ir::normal::{Block, Normal, Step};
 use crate::ir::regions::RegionId;
 use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Model, VariableId};
@@ -43,18 +45,34 @@ pub(crate) fn plain_parameters(model: &Model) -> HashSet<VariableId> {
 #[derive(Clone, Default)]
 struct AvailableReads {
     /// The earlier reads that can be reused. Each entry holds the `ref` parameter, the indices, the name bound to
-    /// the value, and the innermost macro call around the read.
-    values: Vec<(VariableId, Vec<Expr>, BoundId, Option<RegionId>)>,
+    /// the value, and the site of the read.
+    values: Vec<(VariableId, Vec<Expr>, BoundId, Site)>,
     /// The substitutions for reads that were removed as redundant. Each read binds its result to a name. This maps the
     /// name of a removed read to the name of the earlier read with the same value.
     renamed: HashMap<BoundId, BoundId>,
 }
 
+/// The position of a read among the macro calls.
+#[derive(Clone)]
+struct Site {
+    /// The macro calls around the read, outermost first.
+    calls: Vec<RegionId>,
+    /// The number of `calls` around the read's text. The read is in an argument of the others.
+    depth: usize,
+}
+
+impl Site {
+    /// Returns `true` if a read at this site may use the value of an earlier read at `other`.
+    fn may_reuse(&self, other: &Site) -> bool {
+        self.depth == other.depth && self.calls.starts_with(&other.calls)
+    }
+}
+
 impl AvailableReads {
-    fn value(&self, parameter: VariableId, indices: &[Expr], call: Option<RegionId>) -> Option<BoundId> {
+    fn value(&self, parameter: VariableId, indices: &[Expr], site: &Site) -> Option<BoundId> {
         let equal = |others: &[Expr]| others.iter().zip(indices).all(|(a, b)| is_same(a, b));
         let found =
-            self.values.iter().find(|(p, others, _, around)| *p == parameter && *around == call && equal(others));
+            self.values.iter().find(|(p, others, _, at)| *p == parameter && site.may_reuse(at) && equal(others));
         found.map(|(_, _, bound, _)| *bound)
     }
 
@@ -84,20 +102,28 @@ impl ReadEliminator<'_> {
             for inner in step.inner_mut() {
                 self.steps(inner, &mut available.clone());
             }
-            if let Step::Read { bound, parameter, indices, .. } = &*step {
-                let regions = &self.model.regions;
-                let call = regions.of_step(step).and_then(|id| Some(regions.calls(id).last()?.0));
+            if let Step::Read { bound, parameter, indices, span } = &*step {
                 if self.plain.contains(parameter) {
-                    if let Some(earlier) = available.value(*parameter, indices, call) {
+                    let site = self.site(step, *span);
+                    if let Some(earlier) = available.value(*parameter, indices, &site) {
                         available.renamed.insert(*bound, earlier);
                         return false;
                     }
-                    available.values.push((*parameter, indices.clone(), *bound, call));
+                    available.values.push((*parameter, indices.clone(), *bound, site));
                 }
             }
             step.each(&mut |s| self.invalidate(s, available));
             true
         });
+    }
+
+    /// Returns the site of `read`, whose text is at `span`.
+    fn site(&self, read: &Step, span: Span) -> Site {
+        let regions = &self.model.regions;
+        let calls = regions.of_step(read).map(|id| regions.calls(id)).unwrap_or_default();
+        let contains_read = |argument: &Span| argument.start <= span.start && span.end <= argument.end;
+        let depth = calls.iter().position(|(_, call)| call.arguments.iter().any(|(_, at)| contains_read(at)));
+        Site { depth: depth.unwrap_or(calls.len()), calls: calls.into_iter().map(|(id, _)| id).collect() }
     }
 
     /// Forgets the earlier reads whose values may be stale after the statement `step`. `available` holds the reads
