@@ -190,8 +190,8 @@ async fn run_session(
     Some(response)
 }
 
-/// The handshake metadata of a peer that has no mailboxes, no schema and no secret.
-const INTRODUCTION: [u8; 17] = [6, 0, 0, 42, 0, 0, 1, 100, 8, 8, 127, 0, 0, 0, 0, 0, 0];
+/// The handshake metadata of a peer that has no mailboxes, no schema and no secret, and accepts no chunks.
+const INTRODUCTION: [u8; 18] = [6, 0, 0, 42, 0, 0, 1, 100, 8, 8, 127, 0, 0, 0, 0, 0, 0, 0];
 /// A `Resume` frame that lists no received messages.
 const RESUME: &[u8] = &[4, 0];
 
