@@ -150,7 +150,7 @@ fn links_resolve() {
     collect_files(&root(), "md", &mut paths);
     let mut broken = String::new();
     for document in paths.iter().map(Document::read) {
-        let in_book = document.path.parent().is_some_and(|parent| parent.ends_with("docs"));
+        let in_book = document.path.parent().is_some_and(|parent| parent == root().join("docs"));
         for link in document.links().into_iter().filter(|link| !link.contains("://")) {
             let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = match path {
