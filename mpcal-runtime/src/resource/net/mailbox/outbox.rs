@@ -148,8 +148,7 @@ impl Outbox {
     pub(super) fn send<M: Message>(&self, staged: &mut OutboxStaging, message: &M, is_bulk: bool) -> StepResult<()> {
         let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
-            let queued = || queue.messages.iter().map(|(payload, _)| payload.size()).sum::<usize>();
-            (queue.messages.len(), queue.oversized, self.limits.max_queued.is_some_and(|most| queued() > most))
+            (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
         };
         if let Some(size) = oversized {
             return Err(self.too_large(size));
@@ -187,13 +186,20 @@ impl Outbox {
         Error::Resource(message).into()
     }
 
+    /// Returns `true` if the messages in `queue` exceed the limit in bytes.
+    fn is_heavy(&self, queue: &SendQueue) -> bool {
+        let queued = || queue.messages.iter().map(|(payload, _)| payload.size()).sum::<usize>();
+        self.limits.max_queued.is_some_and(|most| queued() > most)
+    }
+
     /// Queues a message, or returns `false` if the message is too large or the outbox is full. This method is for code
     /// that runs outside critical sections.
     pub(super) fn post(&self, message: &impl Message, marks: &FlushBarrier) -> bool {
         let encoded = wire::encode(message);
         {
             let mut queue = self.queue.lock();
-            if queue.messages.len() >= self.capacity || encoded.len() > self.max_message.load(Ordering::Relaxed) {
+            let is_full = queue.messages.len() >= self.capacity || self.is_heavy(&queue);
+            if is_full || encoded.len() > self.max_message.load(Ordering::Relaxed) {
                 return false;
             }
             queue.messages.push_back((Payload::Ready(encoded.into()), marks.clone()));
