@@ -68,6 +68,22 @@ impl Contender {
         let delete = DeleteRangeRequest { key: self.key.clone(), ..DeleteRangeRequest::default() };
         self.guarded(Operation::RequestDeleteRange(delete))
     }
+
+    /// Returns a transaction that deletes the key, unless it has changed since `store`.
+    ///
+    /// The transaction may be delayed for long. By then, another call with the same lease may hold the lock.
+    fn departure(&self, store: &Store) -> TxnRequest {
+        let modified = store.keys.get(&store::blob(&self.key)).map_or(0, |content| content.modified);
+        let mut request = self.delete();
+        request.compare.push(Compare {
+            key: self.key.clone(),
+            target: CompareTarget::Mod.into(),
+            result: CompareResult::Equal.into(),
+            target_union: Some(TargetUnion::ModRevision(modified)),
+            ..Compare::default()
+        });
+        request
+    }
 }
 
 /// Returns the range of the keys in the queue `name`.
@@ -84,16 +100,16 @@ fn exists(store: &Store, key: &Blob, created: i64) -> bool {
     store.keys.get(key).is_some_and(|content| content.created == created)
 }
 
-/// The queue of contenders whose calls ended while they waited, and whose keys must therefore be deleted.
-pub(super) type Departures = mpsc::UnboundedSender<Contender>;
+/// The queue of transactions that delete the keys of contenders whose calls ended while they waited.
+pub(super) type Departures = mpsc::UnboundedSender<TxnRequest>;
 
 /// A guard that gives up a contender's place if it is dropped, as it is when the client cancels its call.
-struct Waiting<'s>(&'s Departures, Option<Contender>);
+struct Waiting<'s>(&'s Departures, Option<TxnRequest>);
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        if let Some(contender) = self.1.take() {
-            let _ = self.0.send(contender);
+        if let Some(departure) = self.1.take() {
+            let _ = self.0.send(departure);
         }
     }
 }
@@ -118,8 +134,10 @@ impl EtcdService {
         let suffix = format!("/{}{:x}", if lease < 0 { "-" } else { "" }, lease.unsigned_abs());
         let absent = Contender { key: [name, suffix.as_bytes()].concat().into(), created: 0, lease };
         let get = Operation::RequestRange(RangeRequest { key: absent.key.clone(), ..RangeRequest::default() });
-        let response =
-            self.transact(TxnRequest { failure: vec![RequestOp { request: Some(get) }], ..absent.put(value) }).await?;
+        // Writing the key again revokes any pending departure of an earlier call.
+        let touch = PutRequest { key: absent.key.clone(), lease, ignore_value: true, ..PutRequest::default() };
+        let failure = [get, Operation::RequestPut(touch)].map(|operation| RequestOp { request: Some(operation) });
+        let response = self.transact(TxnRequest { failure: failure.into(), ..absent.put(value) }).await?;
         let existing = match response.responses.into_iter().next().and_then(|result| result.response) {
             Some(OperationResponse::ResponseRange(range)) => range.kvs.into_iter().next(),
             _ => None,
@@ -142,7 +160,7 @@ impl EtcdService {
         while exists(&store, &key, created) {
             let earlier = queue.select(&store.keys).map(|(key, content)| (content.created, key));
             if let Some((ahead, other)) = earlier.filter(|(other, _)| *other < created).max() {
-                waiting.get_or_insert_with(|| Waiting(&self.departures, Some(contender.clone())));
+                waiting.get_or_insert_with(|| Waiting(&self.departures, Some(contender.departure(&store))));
                 // An old store must not stay in memory for as long as the lock is held.
                 drop(store);
                 let has_moved = |now: &Store| !exists(now, &other, ahead) || !exists(now, &key, created);
@@ -161,11 +179,11 @@ impl EtcdService {
     }
 
     /// Deletes the keys of departed contenders.
-    pub(super) fn remove_departed(self, mut departed: mpsc::UnboundedReceiver<Contender>) -> impl Future<Output = ()> {
-        stream::poll_fn(move |cx| departed.poll_recv(cx)).for_each_concurrent(MAX_DELETIONS, move |contender| {
+    pub(super) fn remove_departed(self, mut departed: mpsc::UnboundedReceiver<TxnRequest>) -> impl Future<Output = ()> {
+        stream::poll_fn(move |cx| departed.poll_recv(cx)).for_each_concurrent(MAX_DELETIONS, move |departure| {
             let service = self.clone();
             async move {
-                while service.transact(contender.delete()).await.is_err_and(|status| is_transient(&status)) {
+                while service.transact(departure.clone()).await.is_err_and(|status| is_transient(&status)) {
                     host::sleep(RETRY_DELAY).await;
                 }
             }

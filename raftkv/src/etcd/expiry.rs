@@ -149,13 +149,13 @@ impl Timekeeper {
         loop {
             let mut wake_at = host::now() + MAX_SLEEP;
             let found = self.with_clocks(|clocks, store, now| {
-                // Each grant changes the serial number.
-                if searched != Some(store.serial) && now >= search_at {
+                // Grants change the leases, and so do the renewals of raftkv's own protocol.
+                let has_changed = searched.as_ref() != Some(&store.leases);
+                if has_changed && now >= search_at {
                     clocks.synchronize(&store.leases, now);
-                    searched = Some(store.serial);
+                    searched = Some(store.leases.clone());
                     search_at = now + SEARCH_PAUSE * u32::try_from(store.leases.len()).unwrap_or(u32::MAX);
-                }
-                if searched != Some(store.serial) {
+                } else if has_changed {
                     wake_at = search_at;
                 }
                 wake_at = clocks.next_deadline().map_or(wake_at, |deadline| deadline.min(wake_at));

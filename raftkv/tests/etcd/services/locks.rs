@@ -57,6 +57,26 @@ fn a_lock_passes_in_the_order_of_the_requests() {
 }
 
 #[test]
+fn a_cancelled_call_does_not_release_the_lock_of_its_retry() {
+    simulate(3, &[], |_| async move {
+        let [one, two] = [1, 2].map(Client::to);
+        for lease in [0xa, 0xb] {
+            one.grant(lease, 60).await?;
+        }
+        one.lock(0xa).await?;
+        let mut first = Box::pin(one.lock(0xb));
+        assert!(waits(&mut first).await);
+        let mut retry = pin!(two.lock(0xb));
+        assert!(waits(&mut retry).await);
+        drop(first);
+        host::sleep(TICK).await;
+        one.revoke(0xa).await?;
+        assert_eq!(retry.await?, "door/b");
+        Ok(())
+    });
+}
+
+#[test]
 fn an_observer_sees_each_leader_and_proclamation() {
     simulate(1, &[], |_| async move {
         let (client, name) = (Client::to(1), LeaderRequest { name: "chair".into() });
