@@ -29,7 +29,7 @@ pub(crate) struct MacroUse {
 pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     let macros: HashMap<Symbol, Macro> = block.macros.iter().map(|m| (m.name.text, m.clone())).collect();
     let imports_restart = block.imports.iter().flat_map(|import| &import.names).any(|name| name.text == RESTART);
-    let mut expander = Expander { macros: &macros, imports_restart, out };
+    let mut expander = Expander { macros: &macros, names: names_in_macros(&block.macros), imports_restart, out };
     let recursive = block.macros.iter().filter(|m| expander.check_recursion(m)).count();
     if recursive > 0 {
         return false;
@@ -52,8 +52,19 @@ pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     true
 }
 
+/// Returns the names that occur in the bodies of `macros`.
+fn names_in_macros(macros: &[Macro]) -> HashSet<Symbol> {
+    let (map, free, seen, reserved, mut out) = Default::default();
+    // A substitution of nothing only collects names.
+    let mut collector = Substitution { map, free, reserved: &reserved, seen, out: &mut out };
+    macros.iter().for_each(|m| collector.stmts(&mut m.body.clone()));
+    collector.seen
+}
+
 struct Expander<'m, 'd> {
     macros: &'m HashMap<Symbol, Macro>,
+    /// The names that occur in any macro. A renamed binder avoids them all, because it encloses the nested macros.
+    names: HashSet<Symbol>,
     /// `true` if `restart()` is the imported statement, which is left for name resolution to expand.
     imports_restart: bool,
     out: &'d mut Diagnostics,
@@ -135,11 +146,7 @@ impl Expander<'_, '_> {
         let free = args.iter().flat_map(names_in).collect();
         let map = m.parameters.iter().map(|p| p.text).zip(args).collect();
         let mut body = m.body.clone();
-        let mut substitution =
-            Substitution { map: HashMap::new(), free: HashSet::new(), seen: HashSet::new(), out: self.out };
-        // The first pass substitutes nothing. It collects the names of the body, which a new name must avoid.
-        substitution.stmts(&mut body);
-        Substitution { map, free, ..substitution }.stmts(&mut body);
+        Substitution { map, free, reserved: &self.names, seen: HashSet::new(), out: self.out }.stmts(&mut body);
         self.stmts(&mut body);
         StmtKind::Block(body)
     }
@@ -287,7 +294,9 @@ struct Substitution<'f> {
     /// The names that occur in the arguments of the macro call. If the macro's body binds one of these names, the bound
     /// name is renamed, so that the argument keeps its meaning.
     free: HashSet<Symbol>,
-    /// The names that occur in the macro's body.
+    /// The names that no renamed binder may have.
+    reserved: &'f HashSet<Symbol>,
+    /// The names that have occurred in the macro's body so far.
     seen: HashSet<Symbol>,
     out: &'f mut Diagnostics,
 }
@@ -404,7 +413,8 @@ impl Substitution<'_> {
             let stem = if is_identifier { &*name.text } else { "Op" };
             // The numbers restart with each call, so that the uses of a macro can share their generated code.
             let mut candidates = (1..).map(|number| Symbol::from(format!("{stem}_{number}")));
-            let is_unused = |name: &Symbol| !self.free.contains(name) && !self.seen.contains(name);
+            let is_unused =
+                |name: &Symbol| ![&self.free, self.reserved, &self.seen].iter().any(|used| used.contains(name));
             let renamed = candidates.find(is_unused).expect("only finitely many names are in use");
             self.seen.insert(renamed);
             let kind = ExprKind::Name(renamed);

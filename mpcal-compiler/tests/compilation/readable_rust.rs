@@ -87,10 +87,24 @@ fn a_function_with_one_entry_is_built_without_a_set() {
 #[test]
 fn uses_share_a_method_whatever_their_arguments_read_or_bind() {
     let macros = "macro Note(v) { with (x = v) { n := x + out; out := x } }";
-    let rust = rust_of("", macros, "a: Note(out); b: Note(n + 1); c: Note(other);");
+    let rust = rust_of("", macros, "a: Note(out + 1); b: Note(n + 1); c: Note(other);");
     assert_eq!(rust.matches("fn note").count(), 1, "{rust}");
     let rust = rust_of("", macros, "a: with (x \\in 1..2) { Note(x) }; b: with (x \\in 3..4) { Note(x) };");
     assert_eq!(rust.matches("fn note").count(), 1, "{rust}");
+}
+
+#[test]
+fn a_macro_updates_its_argument_in_place() {
+    let rust = rust_of("", "macro Push(list, x) { list := Append(list, x) }", "a: Push(q, 1);");
+    assert_has(&rust, &["self.state.q.push("]);
+}
+
+#[test]
+fn a_renamed_binder_does_not_capture_a_name_of_a_nested_macro() {
+    let macros = "macro Inner(p) { out := p + x_1 } macro Outer(p) { with (x = n + 7) { Inner(p); other := x } }";
+    let rust = rust_of("x_1 == 100", macros, "a: with (x \\in 1..2) { Outer(x) };");
+    assert_has(&rust, &["let x_2 ="]);
+    assert!(!rust.contains("let x_1 ="), "{rust}");
 }
 
 #[test]

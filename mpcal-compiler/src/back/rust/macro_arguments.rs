@@ -116,14 +116,16 @@ impl Emitter<'_> {
         let mut prefix = Prefix::default();
         self.find_prefix(steps, end, &mut prefix);
         let copies: HashSet<ExprId> = occurrences.iter().map(|o| o.expr.id).collect();
-        let (before_last_use, end_if_used) = before_last_use(&copies, steps, end);
+        // A copy of a variable that the macro changes would prevent an update in place.
+        let (before_last_use, end_if_used) =
+            if is_place(first) { (&steps[..], end) } else { before_last_use(&copies, steps, end) };
         let (mut reads, mut moved) = (TokenStream::new(), Vec::new());
         for free in free_names(first, &HashSet::new()) {
             match free {
                 FreeName::Bound(b) if scope.bounds.contains_key(&b) => {}
                 FreeName::Bound(b) => {
                     let read = prefix.reads.iter().find(|read| bound_of(read) == Some(b))?;
-                    reads.extend(self.read_before(read, first, scope)?);
+                    reads.extend(self.read_before(read, first, &original, scope)?);
                     moved.push(b);
                 }
                 FreeName::Variable(v) if !is_changed(v, before_last_use, end_if_used, scope) => {}
@@ -168,14 +170,16 @@ impl Emitter<'_> {
         Some((MacroArgument { name, bound, code: Code { is_computed, ..code }, subject }, reads))
     }
 
-    /// Generates `read`, which `argument` needs, in front of the macro's body. Returns `None` if it cannot move.
-    fn read_before(&self, read: &Step, argument: &Expr, scope: &mut Scope) -> Option<TokenStream> {
+    /// Generates `read`, which `argument` needs, in front of the macro's `body`. Returns `None` if it cannot move.
+    fn read_before(&self, read: &Step, argument: &Expr, body: &Fragment, scope: &mut Scope) -> Option<TokenStream> {
         let Step::Read { bound, parameter, indices, .. } = read else { return None };
         let is_known = |free: FreeName| !matches!(free, FreeName::Bound(b) if !scope.bounds.contains_key(&b));
+        let mut is_written = false;
+        body.block.each_step(&mut |s| is_written |= matches!(s, Step::Write { parameter: p, .. } if p == parameter));
         let is_movable = indices.iter().flat_map(|e| free_names(e, &HashSet::new())).all(is_known)
             && (indices.is_empty() || self.always_uses(argument, *bound))
             && !self.slots.may_be_unassigned(&Expr { kind: ExprKind::Bound(*bound), ..argument.clone() });
-        if !is_movable {
+        if is_written && is_place(argument) || !is_movable {
             return None;
         }
         let Code { rust: value, ty, .. } = self.read_value(*parameter, indices, scope).0;
@@ -275,6 +279,14 @@ impl Emitter<'_> {
     fn new_bound(&self) -> BoundId {
         self.argument_count.set(self.argument_count.get() + 1);
         BoundId(self.model.bounds.len() as u32 + self.argument_count.get())
+    }
+}
+
+/// Returns `true` if `e` is a name, or a field or element of one.
+fn is_place(e: &Expr) -> bool {
+    match &e.kind {
+        ExprKind::Field(whole, _) | ExprKind::Index(whole, _) => is_place(whole),
+        kind => matches!(kind, ExprKind::Variable(_) | ExprKind::Bound(_)),
     }
 }
 
