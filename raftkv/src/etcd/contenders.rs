@@ -17,10 +17,7 @@ use super::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::api::kv_server::Kv;
 use super::api::lease_server::Lease;
 use super::api::request_op::Request as Operation;
-use super::api::response_op::Response as OperationResponse;
-use super::api::{
-    Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RangeRequest, RequestOp, TxnRequest, TxnResponse,
-};
+use super::api::{Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest, TxnResponse};
 use super::EtcdService;
 use crate::raft::{Blob, Content, Store};
 use crate::state;
@@ -119,33 +116,19 @@ impl EtcdService {
         Ok(self.txn(Request::new(request)).await?.into_inner())
     }
 
-    /// Joins the queue `name` with `value`. If the lease already has a place, keeps that place and also returns the
-    /// key's present value.
-    pub(super) async fn join_queue(
-        &self,
-        name: &[u8],
-        lease: i64,
-        value: Bytes,
-    ) -> Result<(Contender, Option<Bytes>), Status> {
+    /// Joins the queue `name` with `value`. A lease that already has a place keeps it.
+    pub(super) async fn join_queue(&self, name: &[u8], lease: i64, value: Bytes) -> Result<Contender, Status> {
         let lease = match lease {
             0 => self.lease_grant(Request::new(LeaseGrantRequest { id: 0, ttl: DEFAULT_TTL })).await?.into_inner().id,
             lease => lease,
         };
         let suffix = format!("/{}{:x}", if lease < 0 { "-" } else { "" }, lease.unsigned_abs());
-        let absent = Contender { key: [name, suffix.as_bytes()].concat().into(), created: 0, lease };
-        let get = Operation::RequestRange(RangeRequest { key: absent.key.clone(), ..RangeRequest::default() });
-        // Writing the key again revokes any pending departure of an earlier call.
-        let touch = PutRequest { key: absent.key.clone(), lease, ignore_value: true, ..PutRequest::default() };
-        let failure = [get, Operation::RequestPut(touch)].map(|operation| RequestOp { request: Some(operation) });
-        let response = self.transact(TxnRequest { failure: failure.into(), ..absent.put(value) }).await?;
-        let existing = match response.responses.into_iter().next().and_then(|result| result.response) {
-            Some(OperationResponse::ResponseRange(range)) => range.kvs.into_iter().next(),
-            _ => None,
-        };
-        Ok(match existing {
-            Some(existing) => (Contender { created: existing.create_revision, ..absent }, Some(existing.value)),
-            None => (Contender { created: response.header.unwrap_or_default().revision, ..absent }, None),
-        })
+        let key: Bytes = [name, suffix.as_bytes()].concat().into();
+        // An existing key is written too, which revokes any pending departure of an earlier call.
+        let put = PutRequest { key: key.clone(), value, lease, prev_kv: true, ..PutRequest::default() };
+        let response = self.put(Request::new(put)).await?.into_inner();
+        let created = response.prev_kv.map_or(response.header.unwrap_or_default().revision, |kv| kv.create_revision);
+        Ok(Contender { key, created, lease })
     }
 
     /// Waits until `contender` is the first in the queue `name`, and returns a revision at which it is. Returns `None`

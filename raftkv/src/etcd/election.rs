@@ -25,10 +25,7 @@ const REVISIONS_PER_TURN: i64 = 1024;
 impl election_server::Election for EtcdService {
     async fn campaign(&self, request: Request<CampaignRequest>) -> Result<Response<CampaignResponse>, Status> {
         let CampaignRequest { name, lease, value } = request.into_inner();
-        let (contender, earlier) = self.join_queue(&name, lease, value.clone()).await?;
-        if earlier.is_some_and(|earlier| earlier != value) && !self.transact(contender.put(value)).await?.succeeded {
-            return Err(NOT_LEADER.into());
-        }
+        let contender = self.join_queue(&name, lease, value).await?;
         let revision = self.wait_for_turn(&name, &contender).await?.ok_or(NOT_LEADER)?;
         let leader = LeaderKey { name, key: contender.key, rev: contender.created, lease: contender.lease };
         Ok(Response::new(CampaignResponse { header: Some(self.header(revision)), leader: Some(leader) }))

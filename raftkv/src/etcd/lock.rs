@@ -14,7 +14,7 @@ const SESSION_EXPIRED: EtcdError = EtcdError(Code::Unknown, "mutex: session is e
 impl lock_server::Lock for EtcdService {
     async fn lock(&self, request: Request<LockRequest>) -> Result<Response<LockResponse>, Status> {
         let LockRequest { name, lease } = request.into_inner();
-        let (contender, _) = self.join_queue(&name, lease, Bytes::new()).await?;
+        let contender = self.join_queue(&name, lease, Bytes::new()).await?;
         let revision = self.wait_for_turn(&name, &contender).await?.ok_or(SESSION_EXPIRED)?;
         Ok(Response::new(LockResponse { header: Some(self.header(revision)), key: contender.key }))
     }
