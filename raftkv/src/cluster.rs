@@ -9,7 +9,6 @@ use anyhow::{anyhow, ensure, Context, Result};
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::consensus::data_directory::DataDirectory;
@@ -30,6 +29,7 @@ use crate::network::{ClientAddresses, Network};
 use crate::raft::{self, Constants, ServerParameters, NOBODY};
 use crate::read_lease::{Promise, Promised};
 use crate::settings::{ClientListener, ConsensusSettings, InitialMember, Settings};
+use crate::signal;
 
 pub use crate::consensus::data_directory::create_data_directory;
 pub use crate::consensus::members::Member;
@@ -118,7 +118,7 @@ impl Server {
         let ((local, local_replies), (remote, remote_replies)) = (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
         let ((order, orders), (beat, heartbeat)) = (input(MAX_ORDERS), input(1));
-        let (removed, is_removed) = watch::channel(false);
+        let (removed, is_removed) = signal::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.output()));
         let parts = HandleParts {
             leases: std::sync::OnceLock::new(),
@@ -129,7 +129,7 @@ impl Server {
             published: publisher.published.clone(),
             sessions: sessions.clone(),
             orders: order,
-            leadership: watch::Sender::default(),
+            leadership: signal::Sender::default(),
             is_removed,
         };
         let handle = Handle {

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use mpcal_runtime::resource::{Durable, DurableLog, InputSender, Shared};
 use mpcal_runtime::value::Seq;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 
 pub use self::changes::ChangeError;
 use crate::client::Error;
@@ -18,6 +18,7 @@ use crate::consensus::progress::Published;
 use crate::consensus::sessions::Sessions;
 use crate::model;
 use crate::raft::{Command, Configuration, Entry, Machine, Order, Outcome, Snapshot, NOBODY};
+use crate::signal;
 use crate::wire::Status;
 
 /// A cloneable handle for inspecting a running server, and for sending it commands and administrative requests.
@@ -48,8 +49,8 @@ pub(crate) struct HandleParts {
     pub published: Published,
     pub sessions: Arc<Sessions>,
     pub orders: InputSender<Order>,
-    pub leadership: watch::Sender<Leadership>,
-    pub is_removed: watch::Receiver<bool>,
+    pub leadership: signal::Sender<Leadership>,
+    pub is_removed: signal::Receiver<bool>,
     /// The queue of the task that relays queries about leases, once that task has started.
     pub leases: OnceLock<mpsc::Sender<leases::PendingQueries>>,
 }
@@ -79,7 +80,7 @@ impl Handle {
 
     /// Returns a receiver that is notified when the leader or the term changes.
     #[must_use]
-    pub fn leadership(&self) -> watch::Receiver<Leadership> {
+    pub fn leadership(&self) -> signal::Receiver<Leadership> {
         self.parts.leadership.subscribe()
     }
 

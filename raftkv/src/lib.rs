@@ -22,6 +22,7 @@ mod handle;
 pub mod network;
 mod read_lease;
 pub mod settings;
+pub mod signal;
 mod state;
 pub mod store;
 pub mod text;

@@ -8,10 +8,10 @@ use std::future::Future;
 use std::sync::Arc;
 
 use mpcal_runtime::resource::Shared;
-use tokio::sync::watch;
 
 pub(crate) use self::past::{PastIndex, View};
 use crate::raft::{Blob, Change, Delta, Machine, Store};
+use crate::signal;
 use crate::store::KeyRange;
 
 /// Read access to this server's copy of the key-value store, with a way to wait for changes. The copy may lag behind
@@ -21,7 +21,7 @@ pub(crate) struct LocalStore {
     machine: Shared<Machine>,
     /// The channel that signals each change of the store. A separate task sends the signals, so that waking all
     /// watchers does not slow down the Raft server's steps.
-    changes: watch::Receiver<()>,
+    changes: signal::Receiver<()>,
     past: Arc<PastIndex>,
 }
 
@@ -31,7 +31,7 @@ impl LocalStore {
     /// Also returns a future, which the caller must spawn. That future wakes the tasks that wait for the store to
     /// change.
     pub(crate) fn new(machine: Shared<Machine>) -> (Self, impl Future<Output = ()>) {
-        let (changed, changes) = watch::channel(());
+        let (changed, changes) = signal::channel(());
         let followed = machine.clone();
         let follow = async move {
             let mut version = 0;

@@ -4,17 +4,17 @@ use std::path::PathBuf;
 
 use mpcal_runtime::value::Str;
 use mpcal_runtime::{Error, MappingMacro, Section, StepResult};
-use tokio::sync::watch;
 
 use super::forbidden;
 use crate::raft::{self, DISMISSED, OLD_COPY, OTHER_DISK};
+use crate::signal;
 use crate::topology;
 
 /// The receiver of the reason for halting. A removed server then ends normally. Any other reason is a fatal error.
 pub(crate) struct Fate {
     pub id: i64,
     pub data: PathBuf,
-    pub is_removed: watch::Sender<bool>,
+    pub is_removed: signal::Sender<bool>,
 }
 
 impl raft::Reported for Fate {}

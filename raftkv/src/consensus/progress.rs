@@ -13,12 +13,12 @@ use mpcal_runtime::host::{self, Access, DiskFile};
 use mpcal_runtime::resource::{output, Output, OutputReceiver, Shared};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
-use tokio::sync::watch;
 
 use super::sessions::Sessions;
 use crate::compat::to_released;
 use crate::model;
 use crate::raft::{self, Configuration, Machine, Mark, ReplyRecord};
+use crate::signal;
 
 /// The number of applied states that can wait for the disk.
 const MAX_UPDATES: usize = 1024;
@@ -38,8 +38,8 @@ pub(crate) struct Progress {
 #[derive(Clone)]
 pub(crate) struct Published {
     pub machine: Shared<Machine>,
-    pub configuration: watch::Sender<Configuration>,
-    pub progress: watch::Sender<Progress>,
+    pub configuration: signal::Sender<Configuration>,
+    pub progress: signal::Sender<Progress>,
     /// A copy of `machine` with the types of commit b166118, once a caller has asked for it.
     pub released: Arc<OnceLock<Shared<model::Machine>>>,
 }
@@ -79,8 +79,8 @@ pub(crate) fn open(
     let (index, term) = stored.unwrap_or_default();
     let published = Published {
         machine: Shared::new(machine.load()),
-        configuration: watch::Sender::new(settled.load()),
-        progress: watch::Sender::default(),
+        configuration: signal::Sender::new(settled.load()),
+        progress: signal::Sender::default(),
         released: Arc::default(),
     };
     let ((sender, updates), recovered) = (output(MAX_UPDATES), Mark { index, term, commit: 0 });
