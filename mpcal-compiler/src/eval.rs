@@ -14,6 +14,7 @@
 mod branches;
 mod context;
 mod coverage;
+mod explanation;
 mod fault;
 mod generated;
 mod initial;
@@ -31,6 +32,7 @@ mod section;
 mod section_code;
 mod step_matching;
 mod suspects;
+mod untaken;
 mod warnings;
 
 use std::collections::{BTreeSet, HashMap};
@@ -47,6 +49,7 @@ pub use self::program::{Process, Program, State};
 pub use self::section::{Successors, Transition};
 pub use self::step_matching::Effects;
 pub use self::suspects::Suspects;
+pub use self::untaken::UntakenBranch;
 pub use self::warnings::difference_warning;
 use crate::base::stack::with_stack;
 use crate::compilation::Compilation;

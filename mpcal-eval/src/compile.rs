@@ -16,9 +16,11 @@ mod binders;
 mod builtins;
 mod calls;
 mod embedding;
+mod explain;
 mod frames;
 mod guard;
 mod member;
+mod probes;
 mod scope;
 mod solutions;
 mod steps;
@@ -31,12 +33,14 @@ use foldhash::HashMap;
 pub(crate) use self::action::{Action, Goal, Label};
 use self::analysis::{Analysis, Level};
 use self::calls::Instances;
+pub use self::explain::explain;
 pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
 pub(crate) use self::solutions::{Solution, COLLECT};
 pub use self::temporal::Temporal;
 pub(crate) use self::temporal::{Obligation, Predicate};
 use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
+use crate::probe::Probes;
 use crate::spec::{DefinitionId, Spec, Term, TermKind, Update};
 use crate::value::{Symbolic, ValueId};
 
@@ -70,6 +74,9 @@ pub(crate) struct Compiler<'s> {
     unchanged: Vec<usize>,
     /// The number of calls that have been compiled as named actions.
     named_count: usize,
+    pub(crate) probes: Probes,
+    /// The name of the innermost definition that is being compiled as an action.
+    action_name: Arc<str>,
 }
 
 /// Returns code that runs `shared`.
@@ -106,6 +113,8 @@ impl<'s> Compiler<'s> {
             term_count: 0,
             unchanged: Vec::new(),
             named_count: 0,
+            probes: Probes::default(),
+            action_name: Arc::default(),
         }
     }
 

@@ -42,6 +42,7 @@ pub use self::session::{Handle, Session};
 use crate::compile::{Compiler, Obligation, Predicate, Scoped, Temporal};
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Layout, Machine, Options, Registers, Shape};
+use crate::probe::Probes;
 use crate::spec::{Dialect, Location, Spec, Term};
 
 /// The settings of a [`Builder`].
@@ -69,6 +70,7 @@ pub struct Expressions {
     prototype: Machine,
     codes: Vec<Predicate>,
     parameters: Vec<Option<u32>>,
+    probes: Probes,
     /// The state of each thread's latest session, whose caches the next one reuses.
     sessions: ThreadLocal<Cell<Option<Box<ThreadState>>>>,
 }
@@ -96,6 +98,12 @@ impl<'s> Builder<'s> {
     fn add(&mut self, term: &'s Term, compile: impl FnOnce(&mut Compiler<'s>, Scoped<'s>) -> Code) -> usize {
         let t = self.compiler.with_parameters(term, &mut self.parameters);
         self.compiler.add_expression(t, compile)
+    }
+
+    /// Adds [probes](Expressions::probes) for the implications in the invariant `term`. This must precede the compilation
+    /// of every term.
+    pub fn probe_implications(&mut self, name: &str, term: &'s Term) {
+        self.compiler.probe_implications(&name.into(), term);
     }
 
     /// Compiles a term for its value.
@@ -140,7 +148,7 @@ impl<'s> Builder<'s> {
     /// number of slots allows. Earlier samples take precedence.
     #[must_use]
     pub fn finish(self, samples: &[(usize, Value)]) -> Expressions {
-        let Compiler { mut machine, predicates, .. } = self.compiler;
+        let Compiler { mut machine, predicates, probes, .. } = self.compiler;
         let variables = machine.state.layout.variables.clone();
         let (mut shapes, mut slot_count) = (vec![Shape::Slot; variables.len()], variables.len());
         for (variable, sample) in samples {
@@ -153,7 +161,13 @@ impl<'s> Builder<'s> {
         }
         machine.state = Registers::new(Arc::new(Layout::new(variables, &shapes)));
         machine.memo.clear();
-        Expressions { prototype: machine, codes: predicates, parameters: self.parameters, sessions: ThreadLocal::new() }
+        Expressions {
+            prototype: machine,
+            codes: predicates,
+            parameters: self.parameters,
+            probes,
+            sessions: ThreadLocal::new(),
+        }
     }
 }
 
@@ -164,6 +178,12 @@ impl Expressions {
     #[must_use]
     pub fn session(&self) -> Session<'_> {
         Session::new(self)
+    }
+
+    /// Returns the probes that [`Builder::probe_implications`] has added.
+    #[must_use]
+    pub fn probes(&self) -> &Probes {
+        &self.probes
     }
 
     /// Returns the terms for which TLC may have had another result so far, in source order.

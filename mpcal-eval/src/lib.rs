@@ -31,15 +31,19 @@
 mod compile;
 mod difference;
 pub mod embedded;
+mod explanation;
 mod host;
 pub mod library;
 mod machine;
+mod probe;
 mod program;
 pub mod spec;
 mod value;
 
-pub use self::compile::Temporal;
+pub use self::compile::{explain, Temporal};
 pub use self::difference::Difference;
+pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
 pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
+pub use self::probe::{ProbeKind, Probes, Unreached};
 pub use self::program::{Check, Checks, Evaluator, Program, SetupError, Successor};

@@ -14,6 +14,7 @@ pub use self::evaluator::{Evaluator, Successor};
 use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scoped, Temporal};
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
+use crate::probe::Probes;
 use crate::spec::{Behaviour, Location, NamedTerm, Spec};
 use crate::value::ValueId;
 
@@ -79,6 +80,7 @@ pub struct Program {
     view: Option<Vec<Code>>,
     alias: Option<Code>,
     permutations: Permutations,
+    probes: Probes,
     is_stateful: bool,
     is_impure: bool,
 }
@@ -165,6 +167,9 @@ impl Program {
     /// Fails if an assumption does not hold, or if the specification or a property has an unsupported form.
     pub fn new(spec: &Spec, options: Options) -> Result<Self, SetupError> {
         let mut compiler = Compiler::new(spec, Machine::new(spec, spec.dialect, options));
+        if compiler.machine.run.options.has_probes {
+            spec.invariants.iter().for_each(|NamedTerm { name, term }| compiler.probe_implications(name, term));
+        }
         for NamedTerm { term, .. } in &spec.assumptions {
             let code = compiler.expression(Scoped::closed(term));
             let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));
@@ -190,7 +195,7 @@ impl Program {
         if compiler.is_too_large() {
             return Err(Error::new("the specification is too large once its definitions are expanded", None));
         }
-        let Compiler { mut machine, labels, predicates, update_depths, is_stateful, is_impure, .. } = compiler;
+        let Compiler { mut machine, labels, predicates, probes, update_depths, is_stateful, is_impure, .. } = compiler;
         let permutations = match (&spec.symmetry, symmetry) {
             (Some(entry), Some(code)) => machine.enter(|m| {
                 Permutations::generated_by(m, &code).map_err(|failed| m.locate(failed, entry.term.location))
@@ -209,6 +214,7 @@ impl Program {
             view,
             alias,
             permutations,
+            probes,
             is_stateful,
             is_impure,
         })
@@ -218,6 +224,12 @@ impl Program {
     #[must_use]
     pub fn checks(&self) -> &Checks {
         &self.checks
+    }
+
+    /// Returns the probes, of which there are none unless [`Options::has_probes`] is `true`.
+    #[must_use]
+    pub fn probes(&self) -> &Probes {
+        &self.probes
     }
 
     /// Returns `true` if the configuration names a specification, and `false` if it only asks for the assumptions.

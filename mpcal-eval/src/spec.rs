@@ -8,6 +8,7 @@
 //!
 //! Arguments are passed by name, as in TLA+: a call means the callee's body with the arguments substituted.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mpcal_values::Value;
@@ -21,6 +22,8 @@ pub struct Spec {
     pub variables: Vec<Arc<str>>,
     /// The top-level definitions. They may refer to each other in any order, and recursively.
     pub definitions: Vec<Definition>,
+    /// The source names of bound variables and parameters. An [explanation](crate::explain) shows only these.
+    pub local_names: BTreeMap<LocalId, Arc<str>>,
     /// The order of strings and model values.
     pub dialect: Dialect,
     /// The strings, field names and model values of the specification, in the order in which TLC first reads them.

@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
+
 use mpcal_eval::spec::Spec;
 
 use super::{Compilation, Options};
@@ -55,7 +57,7 @@ pub struct SpecOptions {
 pub struct SpecCompilation {
     sources: Sources,
     diagnostics: Vec<Diagnostic>,
-    spec: Option<Spec>,
+    spec: Option<Arc<Spec>>,
     check_deadlock: Option<bool>,
     has_mpcal_block: bool,
 }
@@ -114,13 +116,19 @@ impl SpecCompilation {
             .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
         let mut spec = spec.flatten();
         spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
-        Self { sources, diagnostics: out.sorted(), spec, check_deadlock, has_mpcal_block }
+        Self { sources, diagnostics: out.sorted(), spec: spec.map(Arc::new), check_deadlock, has_mpcal_block }
     }
 
     /// Returns the evaluator's input, or `None` if there is an error or no configuration.
     #[must_use]
     pub fn spec(&self) -> Option<&Spec> {
-        self.spec.as_ref()
+        self.spec.as_deref()
+    }
+
+    /// Returns the [`spec`](Self::spec) for a caller that outlives this compilation.
+    #[must_use]
+    pub fn shared_spec(&self) -> Option<Arc<Spec>> {
+        self.spec.clone()
     }
 
     /// Returns the source files. A location in the [`spec`](Self::spec) is the span with the same offsets.

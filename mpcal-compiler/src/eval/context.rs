@@ -55,6 +55,8 @@ pub(super) struct EvalContext<'r> {
     touched: Vec<Cell<bool>>,
     /// The branches that the current path has taken, or `None` if branches are not collected.
     pub(super) branches: Option<Vec<Branch>>,
+    /// The arms that the current path has entered and no earlier step has taken, as indices into the program's table.
+    pub(super) new_arms: Vec<usize>,
     /// The matcher that checks execution paths against a logged step's reads and writes. Only trace validation sets it.
     pub(super) matcher: Option<StepMatcher<'r>>,
     /// A bound name and a value, which force the `with` statement that binds this name to try only this value. Only
@@ -95,6 +97,7 @@ impl<'r> EvalContext<'r> {
             process,
             process_changed: false,
             branches: None,
+            new_arms: Vec::new(),
             plan: Vec::new(),
             options: Vec::new(),
             trace: Vec::new(),
@@ -126,6 +129,7 @@ impl<'r> EvalContext<'r> {
             self.process.clone_from(process);
         }
         self.trace.clear();
+        self.new_arms.clear();
         self.deferred.clear();
         self.old_values.clone_from(&self.step_start_values);
         (self.mapped, self.yielded) = (None, None);

@@ -97,6 +97,9 @@ impl Program {
         let spec = variables.declare(lowering.finish());
 
         let (mut builder, mut compiled) = (variables.builder(&spec), Vec::new());
+        for ((own, _), term) in clauses.iter().zip(&terms).filter(|((own, _), _)| own.role == Role::Invariant) {
+            builder.probe_implications(&own.name, term);
+        }
         let truth = term(TermKind::Literal(Value::Bool(true)), Span::default());
         let truth = builder.expression(&truth);
         for ((own, clause), term) in clauses.iter().zip(&terms) {
@@ -128,7 +131,7 @@ impl Program {
 }
 
 /// Translates a clause. It becomes a temporal formula if `is_temporal` is `true`, and otherwise a predicate.
-fn lower(lowering: &mut Lowering<'_>, role: Role, is_temporal: bool, clause: &Clause) -> Term {
+pub(super) fn lower(lowering: &mut Lowering<'_>, role: Role, is_temporal: bool, clause: &Clause) -> Term {
     let (head, span) = (lowering.expr(clause.formula.head()), clause.formula.head().span);
     let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
     let formula = match &clause.formula {

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use mpcal_eval::embedded::Session;
+use mpcal_eval::Probes;
 use mpcal_values::Value;
 
 use super::context::EvalContext;
@@ -30,6 +31,12 @@ pub struct Predicate {
 }
 
 impl Predicate {
+    /// Returns the probes in all invariants that were compiled together with this predicate.
+    #[must_use]
+    pub fn probes(&self) -> &Probes {
+        self.code.expressions.probes()
+    }
+
     fn fault(&self, error: mpcal_eval::Error) -> Fault {
         Fault::of_evaluator(error).or_at(self.span)
     }

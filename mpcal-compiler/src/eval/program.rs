@@ -7,6 +7,7 @@ use mpcal_values::Value;
 
 use super::predicate::Predicate;
 use super::section_code::SectionCode;
+use super::untaken::ArmTable;
 use super::warnings::Watch;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::stack::with_stack;
@@ -63,6 +64,8 @@ pub struct Program {
     pub(super) watch: Option<Watch>,
     /// `true` to count the evaluations of each expression.
     pub(super) is_counting: bool,
+    /// The record of the branches that steps have taken, once it has been asked for.
+    pub(super) arms: OnceLock<ArmTable>,
     /// The compiled expressions. They are compiled on first use, after which no other field may change.
     code: OnceLock<SectionCode>,
     /// The compiled initial conditions and stuttering actions of a user-written specification.
@@ -208,6 +211,7 @@ impl Program {
             names: TranslatedNames::default(),
             watch: None,
             is_counting: false,
+            arms: OnceLock::new(),
             code: OnceLock::new(),
             conditions: OnceLock::new(),
         })
@@ -257,6 +261,7 @@ impl Program {
             names: self.names.clone(),
             watch: None,
             is_counting: false,
+            arms: OnceLock::new(),
             code: OnceLock::new(),
             conditions: OnceLock::new(),
         }

@@ -122,6 +122,17 @@ impl<'p> Variables<'p> {
         (0..self.sources.len()).filter(|at| is_mentioned[*at]).collect()
     }
 
+    /// Returns the value of each of the evaluator's variables in `state`, if it has one.
+    pub(super) fn values(&self, state: &StateView<'_>) -> Vec<Option<Value>> {
+        let empty = Builder::new(&Spec::default(), Settings::default()).finish(&[]);
+        let (mut session, mut entries) = (empty.session(), Vec::new());
+        let value = |source: &Source| {
+            let handle = source.load(self.program, (state, None), &mut session, &mut entries)?;
+            session.export(handle).ok()
+        };
+        self.sources.iter().map(value).collect()
+    }
+
     /// Adds the variables to the result of a [`lowering`](Self::lowering).
     pub(super) fn declare(&self, spec: Spec) -> Spec {
         Spec { variables: self.names.iter().map(|name| name.as_str().into()).collect(), ..spec }

@@ -113,7 +113,10 @@ impl Program {
         run.each_path(globals, process, |run| {
             let result = run.block(&section.block);
             match result.and_then(|()| run.check_logged_step(globals, process)) {
-                Ok(()) => successors.ways.push(run.transition()),
+                Ok(()) => {
+                    run.commit_arms();
+                    successors.ways.push(run.transition());
+                }
                 Err(PathStop::Blocked) => {}
                 Err(PathStop::Failed(fault)) => match &mut run.matcher {
                     // The logged step succeeded, so a path that fails cannot be the logged one.
@@ -240,11 +243,13 @@ impl<'r> EvalContext<'r> {
             End::If(c, a, b) => {
                 let holds = self.truth(c)?;
                 self.record_branch(|| Branch::of_if(c, holds));
+                self.enter_arm(if holds { &**a } else { &**b });
                 self.block(if holds { a } else { b })
             }
             End::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
                 self.record_branch(|| Branch::of_blocks(arms, chosen));
+                self.enter_arm(&arms[chosen]);
                 self.block(&arms[chosen])
             }
             End::Return => {
@@ -438,11 +443,13 @@ impl<'r> EvalContext<'r> {
             Step::If(c, a, b) => {
                 let holds = self.truth(c)?;
                 self.record_branch(|| Branch::of_if(c, holds));
+                self.enter_arm(if holds { a } else { b });
                 self.steps(if holds { a } else { b })?;
             }
             Step::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
                 self.record_branch(|| Branch::of_steps(arms, chosen));
+                self.enter_arm(&arms[chosen]);
                 self.steps(&arms[chosen])?;
             }
         }

@@ -13,6 +13,7 @@ use super::builtins::junction;
 use super::scope::emptying;
 use super::{solutions, Compiler, Scoped, NO_CASE};
 use crate::machine::{Code, Eval, Machine};
+use crate::probe::Flag;
 use crate::spec::{Binder, Builtin, Definition, Location, Term, TermKind};
 use crate::value::ValueId;
 
@@ -129,14 +130,16 @@ fn conjunction(location: Location, actions: Vec<Action>) -> Action {
 }
 
 /// Returns the action for a choice between the solutions that `enumerate` finds. Once every variable is assigned, the
-/// choice is only a test, and has at most one solution.
+/// choice is only a test, and has at most one solution. A test may skip true alternatives, so it sets all their `flags`.
 fn choice(
     location: Location,
     goal: Goal,
+    flags: Arc<[Flag]>,
     enumerate: impl Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync + 'static,
 ) -> Action {
     Action::branch(location, move |m, next| {
         if goal != Goal::Enabled && m.state.is_complete() {
+            flags.iter().for_each(Flag::set);
             return Ok(enumerate(m, &|_| Ok(true))? && next(m)?);
         }
         enumerate(m, next)
@@ -168,6 +171,7 @@ impl<'s> Compiler<'s> {
     pub(crate) fn relation(&mut self, name: &Arc<str>, parts: &[Scoped<'s>], goal: Goal) -> Action {
         let location = parts.first().map(|part| part.term.location).unwrap_or_default();
         if goal == Goal::Successors {
+            self.action_name = name.clone();
             self.labels.push(Label { name: name.clone(), location, is_innermost: true });
         }
         let compile = |own: &mut Self| parts.iter().map(|part| own.alternative(*part, Mode::new(goal))).collect();
@@ -188,16 +192,20 @@ impl<'s> Compiler<'s> {
             TermKind::Exists(binders, body) => {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.alternative(body, mode);
-                choice(location, mode.goal, move |m, next| bounds.any(m, |m| body.run(m, next)))
+                choice(location, mode.goal, Arc::default(), move |m, next| bounds.any(m, |m| body.run(m, next)))
             }
             TermKind::ForAll(binders, body) => self.universal_action(t, binders, body, mode.inner()),
             TermKind::Case(arms, other) => {
                 let mode = Mode { is_outermost: false, ..mode };
-                let arm =
-                    |(guard, result): &'s (Term, Term)| (self.value(t.with(guard)), self.action(t.with(result), mode));
-                let mut arms: Vec<_> = arms.iter().map(arm).collect();
-                arms.extend(other.as_deref().map(|other| (always(), self.action(t.with(other), mode))));
-                selection(location, arms)
+                let (mut compiled, mut probes) = (Vec::new(), Vec::new());
+                let guarded = arms.iter().map(|(guard, result)| (Some(guard), result));
+                for (guard, result) in guarded.chain(other.as_deref().map(|other| (None, other))) {
+                    let guard = guard.map_or_else(always, |guard| self.value(t.with(guard)));
+                    let action = self.action(t.with(result), mode);
+                    compiled.push((guard, self.probe_branch(result, action, mode.goal, &mut probes)));
+                }
+                self.report_branches(probes, other.as_deref(), false);
+                selection(location, compiled)
             }
             _ => Action::Test(self.value(t)),
         }
@@ -226,8 +234,18 @@ impl<'s> Compiler<'s> {
                 conjunction(location, actions)
             }
             Builtin::Or => {
-                let parts = operands.iter().map(|part| self.alternative(t.with(part), mode)).collect();
-                disjunction(location, mode.goal, parts)
+                let (mut parts, mut probes, first_count) = (Vec::new(), Vec::new(), self.named_count);
+                for part in operands {
+                    let named_count = self.named_count;
+                    let mut action = self.action(t.with(part), mode);
+                    // The steps of named actions are counted. A probe inside the memo table runs only after a miss.
+                    if self.named_count == named_count {
+                        action = self.probe_branch(part, action, mode.goal, &mut probes);
+                    }
+                    parts.push(self.memoized_action(t.with(part), action, mode));
+                }
+                let flags = self.report_branches(probes, None, self.named_count > first_count);
+                disjunction(location, mode.goal, flags, parts)
             }
             Builtin::If | Builtin::Implies => match self.value(operand(0)) {
                 Code::Constant(ValueId::TRUE) => self.action(operand(1), nested),
@@ -236,7 +254,16 @@ impl<'s> Compiler<'s> {
                     if matches!(condition, Code::Constant(ValueId::FALSE)) {
                         return otherwise;
                     }
-                    selection(location, vec![(condition, self.action(operand(1), nested)), (always(), otherwise)])
+                    let (mut arms, mut probes) = (Vec::new(), Vec::new());
+                    let then = self.action(operand(1), nested);
+                    for (at, guard, action) in [(1, condition, then), (2, always(), otherwise)] {
+                        arms.push(match builtin {
+                            Builtin::If => (guard, self.probe_branch(&operands[at], action, mode.goal, &mut probes)),
+                            _ => (guard, action),
+                        });
+                    }
+                    self.report_branches(probes, operands.get(2), false);
+                    selection(location, arms)
                 }
             },
             Builtin::Apply => self.applied_action(t, operand(0), operand(1), nested),
@@ -245,6 +272,7 @@ impl<'s> Compiler<'s> {
             Builtin::ActionOrStutter => disjunction(
                 location,
                 mode.goal,
+                Arc::default(),
                 vec![self.alternative(operand(0), mode), Action::Test(self.keep_unchanged(operand(1)))],
             ),
             Builtin::ActionAndChange => {
@@ -261,10 +289,14 @@ impl<'s> Compiler<'s> {
         if let Some((callee, arguments)) = call.clone().filter(|(callee, _)| callee.is_recursive) {
             return self.call_action(t, callee, arguments, mode);
         }
+        let name = call.as_ref().and_then(|(callee, _)| callee.definition).map_or(&self.action_name, |own| &own.name);
+        let name = name.clone();
+        let outer_name = std::mem::replace(&mut self.action_name, name);
         let (action, cells) = self.with_cells(|own| match own.unfold(t, mode.goal.level()) {
             Some(body) => own.action(body, mode),
             None => Action::Test(own.value(t)),
         });
+        self.action_name = outer_name;
         let action = match action {
             Action::Test(test) => Action::Test(emptying(cells, test)),
             action if cells.is_empty() => action,
@@ -359,8 +391,8 @@ impl<'s> Compiler<'s> {
     }
 }
 
-fn disjunction(location: Location, goal: Goal, parts: Vec<Action>) -> Action {
-    choice(location, goal, move |m, next| {
+fn disjunction(location: Location, goal: Goal, flags: Arc<[Flag]>, parts: Vec<Action>) -> Action {
+    choice(location, goal, flags, move |m, next| {
         for part in &parts {
             m.work += 1;
             if part.run(m, next)? {

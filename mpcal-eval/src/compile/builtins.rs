@@ -4,6 +4,7 @@ use super::analysis::address;
 use super::{Compiler, Scoped};
 use crate::library::{self, Effect, Native, Passing, MAX_PARAMETERS};
 use crate::machine::{Code, ErrorKind, Eval, Machine, Operator, ReadSet};
+use crate::probe::ProbeKind;
 use crate::spec::{Builtin, Location, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -121,7 +122,16 @@ impl<'s> Compiler<'s> {
             Builtin::Not => unary(location, self.value(operand(0)), |m, a| Ok(ValueId::boolean(!m.as_boolean(a)?))),
             Builtin::Implies => {
                 let [a, b] = self.pair(t, operands);
-                Code::at(location, move |m| Ok(ValueId::boolean(!a.truth(m)? || b.truth(m)?)))
+                let Some(flag) = self.probes.get(ProbeKind::Antecedent, operands[0].location) else {
+                    return Code::at(location, move |m| Ok(ValueId::boolean(!a.truth(m)? || b.truth(m)?)));
+                };
+                Code::at(location, move |m| {
+                    if !a.truth(m)? {
+                        return Ok(ValueId::TRUE);
+                    }
+                    flag.set();
+                    b.truth(m).map(ValueId::boolean)
+                })
             }
             Builtin::Equivalent => binary(location, self.pair(t, operands), |m, a, b| {
                 Ok(ValueId::boolean(m.as_boolean(a)? == m.as_boolean(b)?))

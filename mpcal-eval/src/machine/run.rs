@@ -29,6 +29,8 @@ pub struct Options {
     pub host: Option<Arc<dyn Host>>,
     /// `true` if the check takes random walks, which `TLCGet("config")` reports.
     pub is_simulation: bool,
+    /// `true` to compile [probes](crate::Probes) into the invariants and the next-state relation.
+    pub has_probes: bool,
 }
 
 /// The progress of a search, which a specification reads with `TLCGet`.

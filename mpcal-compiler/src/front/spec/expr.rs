@@ -166,6 +166,7 @@ impl Resolver<'_> {
     fn bind(&mut self, name: Symbol, span: Span, parameters: Vec<usize>) -> LocalId {
         self.check_unused(name, span);
         let id = self.program.local(parameters);
+        self.program.local_names.push((id, name));
         self.scope.push((name, span, Target::Local(id)));
         id
     }

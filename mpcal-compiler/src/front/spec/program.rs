@@ -31,6 +31,8 @@ pub(super) struct Program {
     pub labels: HashMap<Location, (Symbol, Vec<LocalId>)>,
     /// For each [`LocalId`], the arity of each of its parameters.
     pub locals: Vec<Vec<usize>>,
+    /// The names of the locals that the source text declares.
+    pub local_names: Vec<(LocalId, Symbol)>,
     imports: HashMap<(InstanceId, EntityId), EntityId>,
 }
 

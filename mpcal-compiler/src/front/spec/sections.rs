@@ -57,6 +57,7 @@ pub(super) fn build(
     if let (Some(init), Some(next)) = (init, next) {
         spec.behaviour = Some(Behaviour::InitAndNext(init, next));
     }
+    spec.local_names = program.local_names.iter().map(|(id, name)| (*id, (**name).into())).collect();
     spec.definitions = instantiator.finish(out);
     spec
 }
