@@ -7,9 +7,15 @@ pub(crate) mod code;
 #[cfg(feature = "runtime")]
 pub(crate) mod compiled;
 #[cfg(feature = "interpret")]
+pub(crate) mod excerpt;
+#[cfg(feature = "interpret")]
+pub(crate) mod explanation;
+#[cfg(feature = "interpret")]
 pub(crate) mod interpreted;
 pub(crate) mod memo;
 #[cfg(feature = "runtime")]
 pub(crate) mod replay;
 #[cfg(feature = "interpret")]
 pub(crate) mod specification;
+#[cfg(feature = "interpret")]
+pub(crate) mod vacuity;

@@ -130,11 +130,17 @@ pub use crate::engine::code::Code;
 #[cfg(feature = "runtime")]
 pub use crate::engine::compiled::{Compiled, Sections as CompiledWorker};
 #[cfg(feature = "interpret")]
+pub use crate::engine::excerpt::Excerpt;
+#[cfg(feature = "interpret")]
+pub use crate::engine::explanation::{Explanation, ExplanationStep};
+#[cfg(feature = "interpret")]
 pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
 #[cfg(feature = "runtime")]
 pub use crate::engine::replay::{replay, Replayed};
 #[cfg(feature = "interpret")]
 pub use crate::engine::specification::{worker::SpecificationWorker, SetupError, Specification, SpecificationOptions};
+#[cfg(feature = "interpret")]
+pub use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
 pub use crate::model::expansion::{Expansion, ExpansionView};
 pub use crate::model::fingerprint::Fingerprint;
 pub use crate::model::report::{Report, State, Verdict};

@@ -1,5 +1,6 @@
 //! The transition system that a search explores: states, fingerprints, successors and reports.
 
+pub(crate) mod changes;
 pub(crate) mod deltas;
 pub(crate) mod expansion;
 pub(crate) mod fingerprint;

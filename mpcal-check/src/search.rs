@@ -16,6 +16,7 @@ pub(crate) mod watch;
 
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Instant;
 
 use mpcal_values::EvalError;
@@ -24,11 +25,11 @@ use self::breadth_first::{monitored_breadth_first, Continuation, Counterexample,
 use self::depth_first::depth_first_until;
 use self::limits::{Deadline, Limits, Phase, Progress};
 use self::liveness::monitor::LivenessMonitor;
-use self::liveness::{Lasso, Property};
+use self::liveness::{CutOff, Lasso, Property};
 use self::memory::MemoryWatch;
 use self::walks::{random_walks_until, Walks};
 use crate::model::report::{Report, State, Verdict};
-use crate::model::system::{Action, System, Worker};
+use crate::model::system::{Action, Failure, System, Worker};
 
 /// An error that prevented a search from reaching a verdict.
 #[derive(Debug, thiserror::Error)]
@@ -202,7 +203,17 @@ pub fn check<S: System>(
 where
     S::Worker: Send,
 {
-    check_continuing(system, properties, search, None, on_progress)
+    check_continuing(system, properties, search, None, on_progress).map(|(report, _)| report)
+}
+
+/// The results of a search that its [`Report`] does not hold.
+#[derive(Default)]
+#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only systems with source text are diagnosed"))]
+pub(crate) struct Details {
+    /// The name of the violated invariant, and the last state of its counterexample.
+    pub(crate) violated: Option<(Arc<str>, Vec<u32>)>,
+    /// The liveness properties that pass only because of a constraint, or `None` if that has not been decided.
+    pub(crate) cut_offs: Option<Vec<CutOff>>,
 }
 
 /// Implements [`check`]. With a `continuation`, breadth-first search also reports the violations in its queue.
@@ -212,7 +223,7 @@ pub(crate) fn check_continuing<S: System>(
     search: &SearchOptions,
     continuation: Option<Continuation<'_>>,
     on_progress: &(dyn Fn(Progress) + Sync),
-) -> Result<Report, Error>
+) -> Result<(Report, Details), Error>
 where
     S::Worker: Send,
 {
@@ -236,7 +247,7 @@ where
         deadline.watch.set();
     }
     let worker = system.worker()?;
-    let (mut incomplete, mut standstill) = (result.incomplete, Vec::new());
+    let (mut incomplete, mut standstill, mut details) = (result.incomplete, Vec::new(), Details::default());
     let verdict = match (result.failure, liveness) {
         // The system abandoned the reconstruction of the trace.
         (Some(Counterexample { failure, first, .. }), _) if first.is_empty() && system.width() > 0 => {
@@ -245,6 +256,9 @@ where
         (Some(Counterexample { failure, first, steps }), _) => {
             if failure.is_none() {
                 standstill = worker.standstill(last(&first, &steps));
+            }
+            if let Some(Failure::Invariant(name)) = &failure {
+                details.violated = Some((name.clone(), last(&first, &steps).to_vec()));
             }
             Verdict::Violated(failure, states(&worker, &first, &steps))
         }
@@ -257,6 +271,7 @@ where
                 deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(0));
                 incomplete = !liveness.check_all(counts, &deadline, on_progress);
             }
+            details.cut_offs = liveness.take_cut_offs();
             match liveness.into_outcome() {
                 Ok(None) => Verdict::Holds,
                 Ok(Some(Lasso { property, first, .. })) if first.is_empty() && system.width() > 0 => {
@@ -279,7 +294,7 @@ where
     if incomplete && matches!(verdict, Verdict::Holds) {
         standstill.extend(deadline.reason.into_inner());
     }
-    Ok(Report {
+    let report = Report {
         verdict,
         generated: result.generated,
         distinct: result.distinct,
@@ -290,7 +305,8 @@ where
         standstill,
         unkept: result.unkept,
         elapsed: start.elapsed(),
-    })
+    };
+    Ok((report, details))
 }
 
 /// Returns the last state of the behaviour that starts in `first` and takes `steps`.

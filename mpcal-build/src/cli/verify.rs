@@ -3,6 +3,7 @@
 //! This file has the flags, and turns them into search options. `search` runs either engine, and `output` prints the
 //! verdict and writes the requested files.
 
+mod diagnosis;
 mod findings;
 mod output;
 mod progress;
@@ -24,6 +25,9 @@ use crate::Config;
 /// Explores every reachable state, breadth-first by default, and also checks assertions and the absence of deadlock. It
 /// accepts an MPCal model, a PlusCal algorithm or a plain TLA+ specification, and needs neither Java nor a translation.
 /// State counts and verdicts are those of TLC; a warning marks any expression that TLC may evaluate differently.
+///
+/// A violated invariant is traced to its false part. A successful search lists what it has not put to the test: actions and
+/// branches that are never taken, implications whose left side is never true, and liveness that rests on a constraint.
 ///
 /// Exits with 1 and prints a counterexample if it finds a violation. A search that stops at a limit without a violation
 /// exits with 0. It prints the results so far and exits with 130 after Ctrl-C, and with 2 if memory runs out.

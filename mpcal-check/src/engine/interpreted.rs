@@ -10,6 +10,7 @@
 
 mod canonicalizer;
 mod checkpoint;
+mod diagnosis;
 mod digests;
 mod engine;
 #[cfg(feature = "runtime")]
@@ -21,6 +22,7 @@ pub(crate) mod trace_state;
 mod warnings;
 
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
 
 use mpcal_compiler::diagnostic::Diagnostic;
@@ -41,7 +43,7 @@ use crate::model::report::Report;
 use crate::model::system::{fairness_of, Component, ComponentValue, Failure, Fairness, StateVector, System};
 use crate::search::limits::Progress;
 use crate::search::liveness::Property;
-use crate::search::{check, Error, SearchOptions};
+use crate::search::{check_continuing, Details, Error, SearchOptions};
 
 /// A [`System`] that interprets a model and checks the invariants and properties that its TLC configuration names.
 ///
@@ -82,6 +84,9 @@ pub struct Interpreted {
     /// The path of the file that preserves the search's warnings for a resumed run. The file is written along with each
     /// checkpoint.
     warnings_file: Mutex<Option<PathBuf>>,
+    details: Mutex<Details>,
+    /// `true` if the search has resumed from a checkpoint that does not record branches and implications.
+    has_lost_flags: AtomicBool,
     /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
     #[cfg(feature = "runtime")]
     simulated: std::sync::OnceLock<Result<Box<Interpreted>, String>>,
@@ -288,14 +293,16 @@ impl Interpreted {
         &self.skipped
     }
 
-    /// Model-checks this system with [`check`], using the liveness properties from its configuration.
+    /// Model-checks this system with [`check`](crate::check), using the liveness properties from its configuration.
     ///
     /// # Errors
     ///
-    /// Fails in the same cases as [`check`].
+    /// Fails in the same cases as [`check`](crate::check).
     pub fn check(&self, search: &SearchOptions, on_progress: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
         *self.warnings_file.lock() = search.keep.as_ref().map(|keep| warnings::path(&keep.file));
-        check(self, &self.properties, search, on_progress)
+        let (report, details) = check_continuing(self, &self.properties, search, None, on_progress)?;
+        *self.details.lock() = details;
+        Ok(report)
     }
 
     /// Returns the liveness properties that the configuration names.
@@ -425,11 +432,11 @@ impl System for Interpreted {
 
     fn keep(&self) -> Option<Vec<u8>> {
         self.warnings_file.lock().iter().for_each(|path| warnings::save(&self.shared, path));
-        checkpoint::save(&self.shared)
+        self.save_flags(checkpoint::save(&self.shared)?)
     }
 
     fn recall(&self, saved: &[u8], greatest: &StateVector) -> Result<(), String> {
-        checkpoint::restore(&self.shared, saved, greatest)?;
+        self.restore_flags(checkpoint::restore(&self.shared, saved, greatest)?);
         self.warnings_file.lock().iter().for_each(|path| warnings::restore(&self.shared, path));
         Ok(())
     }

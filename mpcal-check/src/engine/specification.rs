@@ -4,6 +4,7 @@
 //! a check needs it. Fingerprints ignore the level.
 
 mod continuation;
+mod diagnosis;
 mod queue;
 pub(crate) mod worker;
 
@@ -15,13 +16,14 @@ use std::time::Instant;
 
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::{Sources, Span, SpecCompilation};
-use mpcal_eval::spec::Location;
+use mpcal_eval::spec::{Location, Spec};
 use mpcal_eval::{Check, ErrorKind, Evaluator, Host, Program, Temporal};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
+use crate::engine::vacuity::{append_flags, appended_flags};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State};
@@ -30,7 +32,7 @@ use crate::model::violation::ViolationQueue;
 use crate::search::breadth_first::Continuation;
 use crate::search::limits::{Limits, Progress};
 use crate::search::liveness::Property;
-use crate::search::{check_continuing, Error, SearchOptions, Strategy};
+use crate::search::{check_continuing, Details, Error, SearchOptions, Strategy};
 
 /// The options of a [`Specification`].
 #[derive(Clone, Default)]
@@ -49,6 +51,8 @@ pub struct SpecificationOptions {
     pub alias: bool,
     /// `true` if the search will take random walks.
     pub is_simulation: bool,
+    /// `true` to record what [`Specification::vacuity`] needs.
+    pub finds_vacuity: bool,
 }
 
 /// The reason why a system cannot be created. Each message includes the source location, if there is one.
@@ -116,6 +120,11 @@ pub struct Specification {
     properties: Vec<Property>,
     /// `true` once the initial states have been enumerated, after which their output is suppressed.
     has_started: AtomicBool,
+    spec: Arc<Spec>,
+    details: Mutex<Details>,
+    finds_vacuity: bool,
+    /// `true` if the search has resumed from a checkpoint that lacks the flags of the probes.
+    has_lost_flags: AtomicBool,
 }
 
 /// The data that all workers of a specification share.
@@ -206,17 +215,18 @@ impl Specification {
     /// Fails if `compilation` has errors or no configuration, if an assumption does not hold, or if the configuration
     /// names a formula that cannot be checked.
     pub fn new(compilation: &SpecCompilation, options: SpecificationOptions) -> Result<Self, SetupError> {
-        let spec = compilation.spec().ok_or_else(|| match compilation.has_errors() {
+        let spec = compilation.shared_spec().ok_or_else(|| match compilation.has_errors() {
             true => SetupError::Configuration(compilation.report(false)),
             false => SetupError::Configuration("the specification has no configuration".to_owned()),
         })?;
-        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation } = options;
+        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation, finds_vacuity } = options;
         let mut own = mpcal_eval::Options::default();
         (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
         (own.deadline, own.interrupt) =
             (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
+        own.has_probes = finds_vacuity;
         let sources = compilation.sources();
-        let program = Program::new(spec, own).map_err(|error| {
+        let program = Program::new(&spec, own).map_err(|error| {
             let convert = |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
                 ErrorKind::Stopped => SetupError::Stopped(error.message),
                 _ => class(located(sources, error.location, &error.message)),
@@ -250,7 +260,15 @@ impl Specification {
             violations: ViolationQueue::default(),
             program: Arc::new(program),
         };
-        Ok(Self { context: Arc::new(context), properties, has_started: AtomicBool::new(false) })
+        Ok(Self {
+            context: Arc::new(context),
+            properties,
+            has_started: AtomicBool::new(false),
+            spec,
+            details: Mutex::default(),
+            finds_vacuity,
+            has_lost_flags: AtomicBool::new(false),
+        })
     }
 
     /// Returns `false` if the configuration names no behaviours, so that only the assumptions are checked.
@@ -297,13 +315,10 @@ impl Specification {
         self.context.is_continuing.store(continuation.is_some(), Ordering::Relaxed);
         let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
         self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
-        check_continuing(
-            self,
-            &self.properties,
-            &SearchOptions { threads, ..search.clone() },
-            continuation,
-            on_progress,
-        )
+        let search = SearchOptions { threads, ..search.clone() };
+        let (report, details) = check_continuing(self, &self.properties, &search, continuation, on_progress)?;
+        *self.details.lock() = details;
+        Ok(report)
     }
 
     /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.
@@ -408,6 +423,12 @@ impl System for Specification {
         true
     }
 
+    fn finds_cut_offs(&self) -> bool {
+        // A reduced graph has cycles that no behaviour has, and further evaluations could change the registers.
+        let is_exact = !self.context.program.identifies_states() && !self.context.program.is_stateful();
+        self.finds_vacuity && is_exact && self.has_constrained_liveness()
+    }
+
     fn stop_reason(&self) -> Option<String> {
         let exit = || {
             self.context.program.is_exiting().then(|| "the specification has called TLCSet(\"exit\", TRUE)".to_owned())
@@ -417,17 +438,24 @@ impl System for Specification {
 
     fn keep(&self) -> Option<Vec<u8>> {
         let counts: Vec<_> = self.context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect();
-        postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), counts)).ok()
+        let saved =
+            postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), counts)).ok()?;
+        if !self.finds_vacuity || self.has_lost_flags.load(Ordering::Relaxed) {
+            return Some(saved);
+        }
+        append_flags(saved, &[self.context.program.probes().save()])
     }
 
     fn recall(&self, saved: &[u8], _: &StateVector) -> Result<(), String> {
         let mismatch = || "the checkpoint belongs to another specification or another configuration".to_owned();
-        let (identity, values, counts): (u128, Vec<u8>, Vec<u64>) =
-            postcard::from_bytes(saved).map_err(|_| mismatch())?;
+        let ((identity, values, counts), rest): ((u128, Vec<u8>, Vec<u64>), _) =
+            postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
         if identity != self.context.identity() || !self.context.program.restore_values(&values) {
             return Err(mismatch());
         }
         self.context.witness_counts.iter().zip(counts).for_each(|(count, value)| count.store(value, Ordering::Relaxed));
+        let is_restored = appended_flags(rest).is_some_and(|[flags]| self.context.program.probes().restore(&flags));
+        self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
         self.has_started.store(true, Ordering::Relaxed);
         Ok(())
     }

@@ -4,11 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpcal_values::Value;
-
+use crate::model::changes::write_component;
 use crate::model::system::{Action, Component, ComponentValue, Failure, StateVector, Worker};
 
 /// The result of a model-checking run: the verdict and statistics. `Display` prints it with any counterexample.
+///
+/// The alternate form, `{:#}`, omits the list of the labels that were never taken.
 #[derive(Debug)]
 pub struct Report {
     /// The verdict, with a counterexample if something is violated.
@@ -176,7 +177,7 @@ impl fmt::Display for Report {
             write!(f, "\nstopped: {reason}")?;
         }
         let mut never = self.never_taken().peekable();
-        if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() {
+        if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() && !f.alternate() {
             let of = |archetype: &str| if archetype.is_empty() { "" } else { " of " };
             let never: Vec<_> = never.map(|(archetype, label)| [label, of(archetype), archetype].concat()).collect();
             write!(f, "\nnever taken: {}", never.join(", "))?;
@@ -226,66 +227,9 @@ impl State {
     #[must_use]
     pub fn since<'s>(&'s self, earlier: Option<&'s State>) -> impl fmt::Display + 's {
         fmt::from_fn(move |f| {
-            for (at, component) in self.components.iter().enumerate() {
-                match earlier.and_then(|earlier| earlier.components.get(at)) {
-                    Some(same) if same == component => {}
-                    Some(Component { value: ComponentValue::Value(old), .. }) => match &component.value {
-                        ComponentValue::Value(new) => write_parts(f, &component.name, old, new)?,
-                        ComponentValue::Process(..) => writeln!(f, "    {component}")?,
-                    },
-                    _ => writeln!(f, "    {component}")?,
-                }
-            }
-            Ok(())
+            let old = |at: usize| earlier.and_then(|earlier| earlier.components.get(at));
+            self.components.iter().enumerate().try_for_each(|(at, new)| write_component(f, old(at), new))
         })
-    }
-}
-
-/// The maximum length, in bytes, of a changed value that a counterexample prints in full. For a longer value, only the
-/// changed elements are printed.
-const MAX_FULL_VALUE_LEN: usize = 80;
-
-/// Prints a value that changed from `old` to `new` in a step of a counterexample. `path` is the name to print, such as
-/// `log` or `log[2].term`.
-///
-/// A short value is printed in full. For a long value, only the elements that changed are printed.
-fn write_parts(f: &mut fmt::Formatter<'_>, path: &str, old: &Value, new: &Value) -> fmt::Result {
-    let whole = new.to_string();
-    if whole.len() <= MAX_FULL_VALUE_LEN {
-        return writeln!(f, "    {path} = {whole}");
-    }
-    match (old, new) {
-        (Value::Seq(old), Value::Seq(new)) if old.len() <= new.len() => {
-            let mut before = old.iter();
-            for (n, new) in (1..).zip(new.iter()) {
-                write_part(f, &format!("{path}[{n}]"), before.next(), new)?;
-            }
-            Ok(())
-        }
-        (Value::Function(old), Value::Function(new)) if old.keys().any(|key| new.get(&key).is_some()) => {
-            for (key, new) in new.iter() {
-                let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
-                let part = match &key {
-                    Value::Str(name) if name.as_str().chars().all(is_name) => format!("{path}.{name}"),
-                    _ => format!("{path}[{key}]"),
-                };
-                write_part(f, &part, old.get(&key), new)?;
-            }
-            let gone: Vec<_> = old.keys().filter(|key| new.get(key).is_none()).map(|key| key.to_string()).collect();
-            if gone.is_empty() {
-                return Ok(());
-            }
-            writeln!(f, "    {path} has no {} any more", gone.join(", "))
-        }
-        _ => writeln!(f, "    {path} = {whole}"),
-    }
-}
-
-fn write_part(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new: &Value) -> fmt::Result {
-    match old {
-        Some(old) if old == new => Ok(()),
-        Some(old) => write_parts(f, path, old, new),
-        None => writeln!(f, "    {path} = {new}"),
     }
 }
 
@@ -309,38 +253,5 @@ impl fmt::Display for Component {
                 variables.iter().try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// A test helper that holds an old and a new value of a variable named `x`. Its `Display` prints the change in the
-    /// format of a counterexample.
-    struct ValueChange(Value, Value);
-
-    impl fmt::Display for ValueChange {
-        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            write_parts(f, "x", &self.0, &self.1)
-        }
-    }
-
-    #[test]
-    fn long_values_show_only_their_changed_parts() {
-        let long = |last: i64| Value::Seq((1..40).chain([last]).map(Value::Int).collect());
-        let record = |n: i64, log: Value| Value::record([("log", log), ("n", Value::Int(n))]);
-        let table = |keys: &[i64]| Value::Function(keys.iter().map(|key| (Value::Int(*key), long(*key))).collect());
-        for (old, new, shown) in [
-            (Value::Int(1), Value::Int(2), "x = 2"),
-            (record(1, long(7)), record(2, long(7)), "x.n = 2"),
-            (record(1, long(7)), record(1, long(8)), "x.log[40] = 8"),
-            (table(&[1, 2]), table(&[2]), "x has no 1 any more"),
-        ] {
-            assert_eq!(ValueChange(old, new).to_string(), format!("    {shown}\n"));
-        }
-        let whole = format!("    x = {}\n", long(1));
-        assert_eq!(ValueChange(Value::Int(1), long(1)).to_string(), whole);
-        assert_eq!(ValueChange(table(&[1]), table(&[1, 2])).to_string(), format!("    x[2] = {}\n", long(2)));
     }
 }

@@ -107,6 +107,12 @@ pub trait System: Sync {
         false
     }
 
+    /// Returns `true` if a successful liveness check should go on to look for behaviours that a
+    /// [constraint cuts off](Worker::cutting_constraint). Default: `false`.
+    fn finds_cut_offs(&self) -> bool {
+        false
+    }
+
     /// Returns the reason why an evaluation was abandoned, such as a time limit, an interrupt or a memory budget.
     /// Default: `None`.
     ///
@@ -223,6 +229,13 @@ pub trait Worker {
     fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
         let _ = state;
         Ok(())
+    }
+
+    /// Returns the name of a constraint that drops a step from `state` to another state, if there is one. It is called
+    /// only if [`System::finds_cut_offs`] is `true`.
+    fn cutting_constraint(&mut self, state: &StateVector) -> Option<Arc<str>> {
+        let _ = state;
+        None
     }
 
     /// Returns the action to show for a step that [`steps`](Self::steps) does not produce a second time, or `None` if

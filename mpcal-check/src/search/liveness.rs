@@ -14,6 +14,7 @@
 
 mod components;
 mod cycle;
+mod dead_ends;
 mod evaluator;
 mod formulas;
 pub(crate) mod monitor;
@@ -27,6 +28,7 @@ use std::sync::Arc;
 use mpcal_values::EvalError;
 
 use self::components::CycleFinder;
+pub(crate) use self::dead_ends::CutOff;
 use self::evaluator::{Evaluator, Halt, Step, Valuation};
 use self::formulas::Quantifier::{All, Any};
 use self::formulas::{FormulaId, Formulas};
@@ -104,6 +106,10 @@ struct LivenessChecker {
     /// For each conjunct of each property, the property's name and the formula that a counterexample satisfies. That
     /// formula includes the other temporal assumptions.
     violations: Vec<(Arc<str>, FormulaId)>,
+    /// `true` if a check that finds no violation goes on to look for dead ends.
+    finds_cut_offs: bool,
+    /// The result of that search, once it has started. A failure there does not affect the verdict.
+    cut_offs: Option<Result<Vec<CutOff>, Halt>>,
 }
 
 impl LivenessChecker {
@@ -124,7 +130,15 @@ impl LivenessChecker {
                 violations.push((name.clone(), formulas.junction(All, &[case, on_prefix])));
             }
         }
-        Ok(Self { formulas, valuation: Valuation::default(), fairness: system.fairness(), assumed, violations })
+        Ok(Self {
+            formulas,
+            valuation: Valuation::default(),
+            fairness: system.fairness(),
+            assumed,
+            violations,
+            finds_cut_offs: false,
+            cut_offs: None,
+        })
     }
 
     /// Returns `true` if a property or an assumption has a step predicate.
@@ -166,6 +180,7 @@ impl LivenessChecker {
         at: &mut usize,
     ) -> Result<Option<Behaviour>, Halt> {
         if self.violations.is_empty() {
+            self.cut_offs = self.finds_cut_offs.then(|| Ok(Vec::new()));
             return Ok(None);
         }
         // A condition whose action has no edge is satisfied by every cycle.
@@ -182,6 +197,7 @@ impl LivenessChecker {
                 return Ok(Some(behaviour));
             }
         }
+        self.cut_offs = self.finds_cut_offs.then(|| dead_ends::cut_offs(cycles, &self.violations));
         Ok(None)
     }
 }

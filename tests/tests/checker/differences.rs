@@ -26,3 +26,14 @@ fn generated_code_warns_where_the_interpreter_does() {
         assert_eq!(snippets, expected);
     }
 }
+
+#[test]
+fn generated_code_never_has_a_rare_branch_reported_as_untaken() {
+    let compilation = Config::new().compilation(&fixtures("differences").join("late.tla")).unwrap();
+    let code = Code::of::<late::Variables>(late::Constants::checked()).unwrap();
+    // Without warnings no step is repeated for other reasons, so the allowance runs out before `count` reaches 301.
+    let system = Interpreted::with_code(&compilation, code).unwrap().find_vacuity();
+    let vacuity = system.vacuity(&system.check(&SearchOptions::default(), &|_| {}).unwrap()).unwrap();
+    assert_eq!(vacuity.findings, []);
+    assert!(vacuity.undecided[0].contains("choose, show, mix, multiply"), "{vacuity:?}");
+}

@@ -5,6 +5,7 @@ mod checked;
 mod compiled;
 #[path = "../../../mpcal-build/src/cli/init/simulated.rs.txt"]
 mod counter;
+mod diagnosed;
 mod differences;
 mod dumped;
 mod explained;

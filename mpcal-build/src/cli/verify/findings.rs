@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use mpcal_check::liveness::Property;
-use mpcal_check::{Failure, Report, Verdict};
+use mpcal_check::{Explanation, Failure, Report, Vacuity, Verdict};
 use mpcal_compiler::diagnostic::{count_of, Diagnostic};
 use mpcal_compiler::Sources;
 use serde_json::json;
 
+use super::diagnosis;
 use crate::cli::report;
 
 /// The report of a search, with the properties that it has and has not decided.
@@ -24,6 +25,10 @@ pub(super) struct Findings {
     pub(super) shown_warnings: Vec<Diagnostic>,
     /// `true` if the plain engine ran, whose steps belong to no process.
     pub(super) is_plain: bool,
+    /// The reason why the violated invariant is false in the last state of the counterexample.
+    pub(super) explanation: Option<Explanation>,
+    /// The parts of the model that were not put to the test, if the search was exhaustive and found no violation.
+    pub(super) vacuity: Option<Vacuity>,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
 }
@@ -43,6 +48,8 @@ impl Findings {
             warnings: Vec::new(),
             shown_warnings: Vec::new(),
             is_plain: false,
+            explanation: None,
+            vacuity: None,
             dot: None,
         }
     }
@@ -75,12 +82,19 @@ impl Findings {
 
     /// Returns the human-readable report.
     pub(super) fn text(&self) -> String {
-        format!("{}\n{}{}", self.report, self.outcome(), caveat(self.shown_warnings.len() + self.warnings.len()))
+        let report = match (&self.vacuity, &self.explanation) {
+            (Some(vacuity), _) => format!("{:#}\n{}", self.report, diagnosis::vacuity_text(vacuity)),
+            (None, Some(explanation)) => format!("{}\nthe last state violates it here:\n{explanation}", self.report),
+            (None, None) => format!("{}\n", self.report),
+        };
+        report + &self.outcome() + &caveat(self.shown_warnings.len() + self.warnings.len())
     }
 
     /// Returns the report as the JSON object of `--message-format json`.
     pub(super) fn json(&self, sources: &Sources) -> serde_json::Value {
         let mut json = as_json(&self.report, &self.not_checked);
+        json["explanation"] = self.explanation.as_ref().map(diagnosis::explanation_json).into();
+        json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
         json["warnings"] =
             self.shown_warnings.iter().chain(&self.warnings).map(|d| report::as_json(sources, d)).collect();
         json

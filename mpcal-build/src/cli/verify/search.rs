@@ -77,6 +77,7 @@ impl<'r> Run<'r> {
                 Ok(system) => system.alias(flags.test.is_none() && flags.itf.is_none()).count_branches(flags.branches),
                 Err(message) => return Ok(self.model_error(&message)),
             };
+        let system = system.find_vacuity();
         let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
         let found = system.check(&search, &|progress| self.on_progress(progress));
         progress::end();
@@ -86,6 +87,7 @@ impl<'r> Run<'r> {
         };
         self.finish();
         let mut findings = Findings::new(found, &system.property_names(), system.properties());
+        (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
         let skipped = system.skipped_assumptions().iter();
         findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
         findings.warnings = report::apply_deny(self.config, system.warnings());
@@ -111,6 +113,7 @@ impl<'r> Run<'r> {
         options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands).describing(&search, false)));
         options.alias = flags.itf.is_none();
         options.is_simulation = flags.simulate;
+        options.finds_vacuity = !flags.simulate;
         let system = match Specification::new(compilation, options) {
             Ok(system) => system,
             Err(SetupError::Stopped(reason)) => {
@@ -140,6 +143,7 @@ impl<'r> Run<'r> {
         };
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
+        (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
         if system.has_behaviour() {
             if findings.report.generated == 0 && findings.report.is_exhaustive() {
                 findings.remark = Some("there is no initial state, because the initial predicate cannot be satisfied");

@@ -28,14 +28,16 @@ pub(super) fn save(shared: &ModelContext) -> Option<Vec<u8>> {
 }
 
 /// Reloads the tables that map ids to values from `saved`, so that the states in a checkpoint can be decoded.
+/// Returns the bytes that follow the tables.
 ///
 /// Fails if the tables belong to another model, or if a value does not get the same id as when it was saved.
 ///
 /// Also fails if a saved state uses an id that the tables lack. For that check, `greatest[i]` is the largest id that
 /// any unexplored state has at index `i` of its state vector.
-pub(super) fn restore(shared: &ModelContext, saved: &[u8], greatest: &[u32]) -> Result<(), String> {
+pub(super) fn restore<'s>(shared: &ModelContext, saved: &'s [u8], greatest: &[u32]) -> Result<&'s [u8], String> {
     let mismatch = || "the checkpoint belongs to another model or another configuration".to_owned();
-    let (model_hash, values, typed): SavedInterners = postcard::from_bytes(saved).map_err(|_| mismatch())?;
+    let ((model_hash, values, typed), rest): (SavedInterners, _) =
+        postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
     let (globals, processes) = (&shared.globals, &shared.processes);
     if model_hash != model(shared) || values.len() != globals.len() + processes.len() {
         return Err(mismatch());
@@ -69,7 +71,7 @@ pub(super) fn restore(shared: &ModelContext, saved: &[u8], greatest: &[u32]) -> 
         }
     };
     match counts.iter().zip(greatest).all(|(count, number)| (*number as usize) < *count) {
-        true => Ok(()),
+        true => Ok(rest),
         false => Err(mismatch()),
     }
 }

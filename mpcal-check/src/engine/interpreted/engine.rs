@@ -8,9 +8,10 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use mpcal_compiler::eval::{Evaluation, Part, Process, State, StateView};
+use mpcal_compiler::eval::{Evaluation, Part, Process, State, StateView, Successors};
 use mpcal_values::{EvalError, Value};
 
+use super::diagnosis::BranchSampler;
 use super::warnings::{RepeatReason, Sampler};
 use super::ModelContext;
 use crate::engine::code::Machine;
@@ -36,6 +37,7 @@ struct CompiledEngine {
     /// The two states that were most recently converted to the interpreter's values, kept so that the next conversion
     /// can reuse them. The second is needed for action properties, which read both a state and its successor.
     mirrors: RefCell<[Mirror; 2]>,
+    branch_sampler: BranchSampler,
 }
 
 /// A copy of a state of the generated code, in the interpreter's value representation. The copy is updated in place for
@@ -62,7 +64,12 @@ impl Engine {
         let mirrors = RefCell::new([mirror.clone(), mirror]);
         Ok(Self {
             shared: shared.clone(),
-            generated: Some(CompiledEngine { machine: (code.machine)()?, cells, mirrors }),
+            generated: Some(CompiledEngine {
+                machine: (code.machine)()?,
+                cells,
+                mirrors,
+                branch_sampler: BranchSampler::default(),
+            }),
             sampler,
         })
     }
@@ -84,8 +91,28 @@ impl Engine {
     pub(super) fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes) {
         let Some(generated) = &mut self.generated else { return self.shared.run(n, state) };
         let (mut touched, outcomes) = generated.machine.run(n, state);
-        self.repeat_for_warnings(n, state, &mut touched);
+        if !self.repeat_for_warnings(n, state, &mut touched) && !outcomes.transitions.is_empty() {
+            self.repeat_for_branches(n, state);
+        }
         (touched, outcomes)
+    }
+
+    /// Runs the next critical section of process `n` from `state` in the interpreter.
+    fn interpret(&self, n: usize, state: &StateVector) -> Successors {
+        self.with_state(state, |seen| {
+            let globals: Vec<_> = seen.globals.iter().copied().cloned().collect();
+            self.shared.program.run(&globals, seen.processes[n])
+        })
+    }
+
+    /// Runs a step that generated code has just taken once more, in the interpreter, if it may take a new branch.
+    fn repeat_for_branches(&mut self, n: usize, state: &StateVector) {
+        let ModelContext { program, first, .. } = &*self.shared;
+        let Some(generated) = self.generated.as_mut().filter(|_| program.records_branches()) else { return };
+        let label = generated.machine.label(n, state[self.shared.component(n)]);
+        if generated.branch_sampler.must_repeat(program, n, &first[n], label) {
+            self.interpret(n, state);
+        }
     }
 
     /// Runs a step that generated code has just taken once more, in the interpreter. Only the interpreter can warn
@@ -93,15 +120,13 @@ impl Engine {
     ///
     /// Critical sections that are suspected of such differences are always repeated, and others are sampled. For a
     /// suspected section, `touched` is extended with the variables that the interpreter's run may depend on.
-    fn repeat_for_warnings(&self, n: usize, state: &StateVector, touched: &mut Vec<u16>) {
-        let (Some(suspects), Some(generated)) = (&self.shared.suspects, &self.generated) else { return };
+    /// Returns `true` if the step was repeated.
+    fn repeat_for_warnings(&self, n: usize, state: &StateVector, touched: &mut Vec<u16>) -> bool {
+        let (Some(suspects), Some(generated)) = (&self.shared.suspects, &self.generated) else { return false };
         let (program, number) = (&self.shared.program, state[self.shared.component(n)]);
         let is_suspect = || suspects.contains(program, &self.control(n, number));
-        let Some(reason) = self.sampler.borrow_mut().count(n, self.label(n, number), is_suspect) else { return };
-        let ran = self.with_state(state, |seen| {
-            let globals: Vec<_> = seen.globals.iter().copied().cloned().collect();
-            program.run(&globals, seen.processes[n])
-        });
+        let Some(reason) = self.sampler.borrow_mut().count(n, self.label(n, number), is_suspect) else { return false };
+        let ran = self.interpret(n, state);
         if reason == RepeatReason::Suspect {
             // The interpreter evaluates alternatives that generated code skips, so the cached result depends on more
             // variables.
@@ -110,6 +135,7 @@ impl Engine {
             touched.sort_unstable();
             touched.dedup();
         }
+        true
     }
 
     /// Converts the state vector `state` from ids to TLA+ values, and calls the closure `look` with the result.

@@ -112,6 +112,8 @@ impl Interpreted {
             skipped,
             display: DisplayOptions::default(),
             warnings_file: Mutex::default(),
+            details: Mutex::default(),
+            has_lost_flags: false.into(),
             #[cfg(feature = "runtime")]
             simulated: std::sync::OnceLock::new(),
         })

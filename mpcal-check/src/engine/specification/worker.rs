@@ -364,6 +364,24 @@ impl Worker for SpecificationWorker {
         result
     }
 
+    fn cutting_constraint(&mut self, state: &StateVector) -> Option<Arc<str>> {
+        let Self { context, evaluator, .. } = self;
+        let checks = context.program.checks();
+        context.load(evaluator, state);
+        evaluator.mute(true);
+        let count = evaluator.compute_successors().map_or(0, |()| evaluator.successors().len());
+        let found = (0..count).find_map(|at| {
+            evaluator.changes(at).first()?;
+            evaluator.select(at);
+            let of_state = checks.constraints.iter().find(|check| evaluator.holds_next(check.predicate) == Ok(false));
+            of_state.or_else(|| {
+                checks.action_constraints.iter().find(|check| evaluator.holds(check.predicate) == Ok(false))
+            })
+        });
+        evaluator.mute(false);
+        found.map(|check| check.name.clone())
+    }
+
     fn unrepeatable_action(&self) -> Option<Action> {
         // No successor has this index, so the step is shown under the name of the next-state relation.
         self.context.program.is_stateful().then_some(Action { process: 0, way: u32::MAX })

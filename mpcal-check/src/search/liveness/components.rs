@@ -68,6 +68,10 @@ pub(super) struct CycleFinder<'a, W> {
     /// For each state, `true` if it is in the component that is being tested.
     is_inside: Vec<bool>,
     tarjan: Tarjan,
+    /// The *traps*: the SCCs that no edge leaves and that have no fair cycle. Those without a cycle are listed apart.
+    traps: Partition,
+    /// `true` if the regions are the traps, and only a complete tour of a dead end counts as a fair cycle.
+    pub(super) is_touring_traps: bool,
 }
 
 impl<'a, W: Worker> CycleFinder<'a, W> {
@@ -91,19 +95,27 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             has_cycle: HashMap::default(),
             is_inside: vec![false; graph.len() as usize],
             tarjan: Tarjan::new(graph.len()),
+            traps: Partition::default(),
+            is_touring_traps: false,
         };
         let states: Vec<_> = (0..graph.len()).filter(|state| graph.is_expanded(*state)).collect();
         let Partition { acyclic, cyclic } = own.tarjan.partition(&mut own.evaluator, own.formulas, &states, &[])?;
         for state in acyclic {
             if own.may_stutter(state)? {
                 own.stuttering.push(state);
+            } else if graph.steps(state).iter().all(|edge| !graph.is_expanded(edge.to)) {
+                own.traps.acyclic.push(state);
             }
         }
         for states in cyclic {
             let (mut accepting, mut todo) = (Accepting::default(), Vec::new());
+            let whole = states.clone();
             let component = Subgraph { states, filters: Vec::new(), clauses: own.fairness.clone() };
             own.test_component(component, &mut accepting, &mut todo)?;
             own.refine(todo, TRUE, &mut accepting)?;
+            if accepting.components.is_empty() && accepting.stuttering.is_empty() && own.is_closed(&whole) {
+                own.traps.cyclic.push(whole);
+            }
             let mut region: Vec<_> = accepting.components.into_iter().flat_map(|component| component.states).collect();
             region.sort_unstable();
             region.dedup();
@@ -113,6 +125,35 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             own.regions.extend(Some(region).filter(|region| !region.is_empty()));
         }
         Ok(own)
+    }
+
+    /// Returns `true` if no edge leads from `states` to another expanded state.
+    fn is_closed(&mut self, states: &[u32]) -> bool {
+        let graph = self.evaluator.graph;
+        states.iter().for_each(|state| self.is_inside[*state as usize] = true);
+        let mut edges = states.iter().rev().flat_map(|state| graph.steps(*state));
+        let is_closed = edges.all(|edge| self.is_inside[edge.to as usize] || !graph.is_expanded(edge.to));
+        states.iter().for_each(|state| self.is_inside[*state as usize] = false);
+        is_closed
+    }
+
+    /// Makes all later searches look at [dead ends](super::dead_ends) instead of fair cycles. Returns `false` if there
+    /// can be none.
+    pub(super) fn switch_to_traps(&mut self) -> bool {
+        let Partition { acyclic, cyclic } = std::mem::take(&mut self.traps);
+        self.regions = acyclic.into_iter().map(|state| vec![state]).chain(cyclic).collect();
+        self.region_of.fill(NO_REGION);
+        for (region, states) in (0..).zip(&self.regions) {
+            states.iter().for_each(|state| self.region_of[*state as usize] = region);
+        }
+        (self.stuttering, self.on_cycle, self.has_cycle) = Default::default();
+        self.is_touring_traps = true;
+        !self.regions.is_empty()
+    }
+
+    /// Returns the states in the region of `state`, which must be in one.
+    pub(super) fn region(&self, state: u32) -> &[u32] {
+        &self.regions[self.region_of[state as usize] as usize]
     }
 
     /// Returns `true` if stuttering forever in `state` is fair.
@@ -159,7 +200,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if region == NO_REGION {
             // A state in which stuttering is fair lies on a fair cycle, so `new` has either put it into a region or
             // recorded that.
-            let is_fair = self.evaluator.valuation.may_stutter.get(state) == Some(true);
+            let is_fair = !self.is_touring_traps && self.evaluator.valuation.may_stutter.get(state) == Some(true);
             return Ok(is_fair && self.accepts_stuttering(acceptance, state)?);
         }
         let known = |own: &Self| own.on_cycle.get(&acceptance)?.get(state);
@@ -175,6 +216,12 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if table.get(self.regions[region][0]).is_some() {
             return Ok(self.regions[region].iter().any(|state| table.get(*state) == Some(true)));
         }
+        if self.is_touring_traps {
+            let is_accepted = self.is_accepting_dead_end(acceptance, self.regions[region].clone())?;
+            let table = self.on_cycle.entry(acceptance).or_default();
+            self.regions[region].iter().for_each(|state| table.set(*state, is_accepted));
+            return Ok(is_accepted);
+        }
         let Accepting { stuttering, components } = self.accepting_near(acceptance, self.regions[region][0])?;
         let table = self.on_cycle.entry(acceptance).or_default();
         self.regions[region].iter().for_each(|state| table.set(*state, false));
@@ -185,7 +232,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
 
     /// Returns the fair cycles that meet `acceptance` in the region of `state`, which must be in a region.
     pub(super) fn accepting_near(&mut self, acceptance: FormulaId, state: u32) -> Result<Accepting, Halt> {
-        let states = self.regions[self.region_of[state as usize] as usize].clone();
+        let states = self.region(state).to_vec();
         let clauses = [self.formulas.operands(All, acceptance), self.fairness.clone()].concat();
         let mut accepting = Accepting::default();
         self.refine(vec![Subgraph { states, filters: Vec::new(), clauses }], acceptance, &mut accepting)?;

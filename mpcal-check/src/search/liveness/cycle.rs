@@ -14,9 +14,10 @@ use super::formulas::{FormulaId, Node};
 use crate::model::system::Worker;
 
 impl<W: Worker> CycleFinder<'_, W> {
-    /// Returns a fair cycle from `start` back to itself that meets `acceptance`. Such a cycle must exist.
+    /// Returns a fair cycle from `start` back to itself that meets `acceptance`. Such a cycle must exist. In a trap,
+    /// a stuttering step stands for the tour.
     pub(super) fn cycle(&mut self, acceptance: FormulaId, start: u32) -> Result<Vec<Step>, Halt> {
-        if self.accepts_stuttering(acceptance, start)? {
+        if self.is_touring_traps || self.accepts_stuttering(acceptance, start)? {
             return Ok(vec![Step::stutter(start)]);
         }
         let mut components = self.accepting_near(acceptance, start)?.components.into_iter();

@@ -1,6 +1,8 @@
 //! Lazy evaluation of conditions on the states and edges of the graph. Each predicate is evaluated at most once for
 //! each state or edge.
 
+use std::sync::Arc;
+
 use foldhash::HashMap;
 
 use super::formulas::{Atom, FormulaId, Formulas, Node, Quantifier, TooComplex};
@@ -164,6 +166,12 @@ impl<'a, W: Worker> Evaluator<'a, W> {
             }
         }
         Ok(true)
+    }
+
+    /// Returns the name of a constraint that drops a step from `state`, if there is one.
+    pub(super) fn cutting_constraint(&mut self, state: u32) -> Result<Option<Arc<str>>, Halt> {
+        let name = self.worker.cutting_constraint(self.graph.row(state));
+        self.tick(WORK_PER_POLL).map(|()| name)
     }
 
     #[inline]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
-use super::{Lasso, LivenessChecker, Property};
+use super::{CutOff, Lasso, LivenessChecker, Property};
 use crate::model::expansion::ExpansionView;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Failure, StateVector, System};
@@ -76,6 +76,11 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         !matches!(self.outcome, Ok(None))
     }
 
+    /// Returns the properties that pass only because of a constraint, or `None` if that has not been decided.
+    pub(crate) fn take_cut_offs(&mut self) -> Option<Vec<CutOff>> {
+        self.checker.cut_offs.take()?.ok()
+    }
+
     pub(crate) fn into_outcome(self) -> Outcome {
         self.outcome
     }
@@ -109,6 +114,7 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         if *has_initial {
             explored = builder.explore(worker, &has_caught_up);
         }
+        checker.finds_cut_offs = is_final && system.finds_cut_offs();
         let violated = OnceCell::new();
         let on_violation = |property: &Arc<str>| {
             violated.get_or_init(|| property.clone());
@@ -132,6 +138,7 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         }
         let mut path_to = |state| builder.graph().path_to(worker, state).ok();
         self.outcome = outcome.map_err(|(failure, state)| (failure, state.and_then(&mut path_to)));
-        !is_stopped.get()
+        // The search for dead ends starts after the verdict, so a limit that ends it leaves the check complete.
+        !is_stopped.get() || checker.cut_offs.is_some()
     }
 }

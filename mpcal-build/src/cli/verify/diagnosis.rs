@@ -1,0 +1,46 @@
+//! The diagnosis of a verdict as text and as JSON: the explanation of a violated invariant, and the vacuity findings.
+
+use mpcal_check::{Excerpt, Explanation, ExplanationStep, Vacuity, VacuityFinding};
+use mpcal_compiler::diagnostic::count_of;
+use mpcal_values::Value;
+use serde_json::{json, Value as Json};
+
+/// The number of findings of one kind that the text lists.
+const MAX_LISTED: usize = 10;
+
+/// Returns the lines for the findings and the open questions, which are none if there is nothing to say.
+pub(super) fn vacuity_text(Vacuity { findings, undecided, .. }: &Vacuity) -> String {
+    let mut text = String::new();
+    if !findings.is_empty() {
+        text += &format!("{}:\n", count_of(findings.len(), "vacuity finding"));
+    }
+    for alike in findings.chunk_by(|one, other| one.kind == other.kind) {
+        text.extend(alike.iter().take(MAX_LISTED).map(|finding| format!("    {finding}\n")));
+        if alike.len() > MAX_LISTED {
+            text += &format!(
+                "    and {} more of this kind, which `--message-format json` lists\n",
+                alike.len() - MAX_LISTED
+            );
+        }
+    }
+    text.extend(undecided.iter().map(|question| format!("not checked for vacuity: {question}\n")));
+    text
+}
+
+pub(super) fn vacuity_json(Vacuity { findings, undecided, .. }: &Vacuity) -> Json {
+    let finding = |VacuityFinding { kind, name, excerpt, message, .. }: &VacuityFinding| json!({ "kind": kind.name(), "name": name, "message": message, "source": source(excerpt) });
+    json!({ "findings": findings.iter().map(finding).collect::<Json>(), "undecided": undecided })
+}
+
+pub(super) fn explanation_json(Explanation { steps, values, .. }: &Explanation) -> Json {
+    let step = |ExplanationStep { kind, number, excerpt, holds, bindings, .. }: &ExplanationStep| json!({ "kind": kind, "number": number, "source": source(excerpt), "holds": holds, "bindings": named(bindings) });
+    json!({ "steps": steps.iter().map(step).collect::<Json>(), "values": named(values) })
+}
+
+fn source(Excerpt { file, line, column, text, .. }: &Excerpt) -> Json {
+    json!({ "path": file, "line": line, "column": column, "text": text })
+}
+
+fn named(values: &[(String, Value)]) -> Json {
+    values.iter().map(|(name, value)| json!({ "name": name, "value": value.to_string() })).collect()
+}

@@ -1,0 +1,91 @@
+//! The diagnosis of a specification's verdict: why an invariant is violated, and what a successful search has not tested.
+
+use std::sync::atomic::Ordering;
+
+use mpcal_compiler::with_stack;
+use mpcal_eval::spec::{NamedTerm, Term};
+use mpcal_eval::Evaluator;
+
+use super::Specification;
+use crate::engine::excerpt::Excerpt;
+use crate::engine::explanation::Explanation;
+use crate::engine::vacuity::{Vacuity, VacuityKind};
+use crate::model::report::Report;
+use crate::model::system::StateVector;
+use crate::search::liveness::CutOff;
+
+fn named<'s>(all: &'s [NamedTerm], name: &str) -> Vec<&'s Term> {
+    all.iter().filter(|entry| *entry.name == *name).map(|entry| &entry.term).collect()
+}
+
+impl Specification {
+    /// Explains the violation of an invariant that the latest [`check`](Self::check) has reported, if there is one.
+    #[must_use]
+    pub fn explanation(&self) -> Option<Explanation> {
+        let (name, state) = self.details.lock().violated.clone()?;
+        self.explain(&name, &state)
+    }
+
+    /// Explains why the invariant or property `name` is false in `state`.
+    ///
+    /// Returns `None` if it is not false there, and if it has an effect or depends on the search or on chance.
+    #[must_use]
+    pub fn explain(&self, name: &str, state: &StateVector) -> Option<Explanation> {
+        let (spec, program) = (&*self.spec, &self.context.program);
+        let found = with_stack(|| {
+            let mut evaluator = Evaluator::new(program.clone());
+            evaluator.load(state.get(..program.width())?);
+            let values: Vec<_> = evaluator.variables().into_iter().map(|(_, value)| Some(value)).collect();
+            mpcal_eval::explain(spec, &named(&spec.invariants, name), &named(&spec.properties, name), &values)
+        });
+        found.map(|found| Explanation::new(found, &self.context.sources))
+    }
+
+    /// Returns what the latest [`check`](Self::check), whose result is `report`, has not put to the test.
+    ///
+    /// Returns `None` unless [`finds_vacuity`](super::SpecificationOptions::finds_vacuity) is set, and the search has
+    /// explored every state without a violation.
+    #[must_use]
+    pub fn vacuity(&self, report: &Report) -> Option<Vacuity> {
+        let (program, sources) = (&self.context.program, &self.context.sources);
+        let mut vacuity = Vacuity::after(report).filter(|_| self.finds_vacuity)?;
+        for (_, name) in report.never_taken() {
+            let Some(span) = self.context.program.labels().find(|(known, _)| *known == name) else { continue };
+            let message = format!("the action {name} is never enabled");
+            vacuity.add(VacuityKind::Action, name, Excerpt::at(sources, span.1), message);
+        }
+        match self.has_lost_flags.load(Ordering::Relaxed) {
+            true => vacuity.add_missing_flags(),
+            false => vacuity.add_probes(program.probes(), sources),
+        }
+        if self.has_constrained_liveness() {
+            self.add_cut_offs(&mut vacuity);
+        }
+        Some(vacuity)
+    }
+
+    pub(super) fn has_constrained_liveness(&self) -> bool {
+        let checks = self.context.program.checks();
+        !self.properties.is_empty() && checks.constraints.len() + checks.action_constraints.len() > 0
+    }
+
+    fn add_cut_offs(&self, vacuity: &mut Vacuity) {
+        let Some(cut_offs) = self.details.lock().cut_offs.clone() else {
+            let why = match &self.context.program {
+                program if program.identifies_states() => "the configuration has a SYMMETRY or a VIEW",
+                program if program.is_stateful() => "the specification uses TLCGet or TLCSet",
+                _ => "that check reached a limit or could not evaluate a formula",
+            };
+            return vacuity.undecided.push(format!("the effect of the constraints on liveness, because {why}"));
+        };
+        for CutOff { property, constraint, step_count } in cut_offs {
+            let Some(term) = named(&self.spec.properties, &property).pop() else { continue };
+            let steps = mpcal_compiler::diagnostic::count_of(step_count, "step");
+            let message = format!(
+                "{property} passes only because the constraint {constraint} cuts behaviours off: \
+                 one is stuck after {steps} without satisfying it"
+            );
+            vacuity.add(VacuityKind::Liveness, &property, Excerpt::at(&self.context.sources, term.location), message);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! [`Vacuity`], the parts of a model that a successful search has not put to the test.
+//!
+//! Only a search that has explored every state can say that something never happens. The engines record events in flags
+//! that are never cleared, and a checkpoint stores these flags after the engine's other data.
+
+use std::fmt;
+
+use mpcal_compiler::Sources;
+use mpcal_eval::{ProbeKind, Probes};
+
+use super::excerpt::Excerpt;
+use crate::model::report::{Report, Verdict};
+
+/// The parts of a model that an exhaustive search without a violation has not put to the test.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Vacuity {
+    /// The findings, ordered by their kind and then by their position.
+    pub findings: Vec<VacuityFinding>,
+    /// The questions that the search has left open, each with the reason.
+    pub undecided: Vec<String>,
+}
+
+/// One reason why a successful search may mean less than it seems. `Display` prints its position and its message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct VacuityFinding {
+    /// The class of the finding.
+    pub kind: VacuityKind,
+    /// The name of the action, label, invariant or property.
+    pub name: String,
+    /// The source text that the finding is about.
+    pub excerpt: Excerpt,
+    /// The description of the finding, without its position.
+    pub message: String,
+}
+
+/// The class of a [`VacuityFinding`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum VacuityKind {
+    /// A liveness property is false of a behaviour that a constraint cuts off.
+    Liveness,
+    /// The left side of an implication in an invariant is never true.
+    Implication,
+    /// An action or a label is never enabled.
+    Action,
+    /// A branch of an action is never taken.
+    Branch,
+}
+
+impl VacuityKind {
+    /// Returns the name of the class in lower case, such as `branch`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Liveness => "liveness",
+            Self::Implication => "implication",
+            Self::Action => "action",
+            Self::Branch => "branch",
+        }
+    }
+}
+
+impl fmt::Display for VacuityFinding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.excerpt, self.message)
+    }
+}
+
+impl Vacuity {
+    /// Returns an empty list if `report` is that of a search that has explored every state, at least one, and has found
+    /// no violation.
+    pub(crate) fn after(report: &Report) -> Option<Self> {
+        (report.is_exhaustive() && report.distinct > 0 && matches!(report.verdict, Verdict::Holds)).then(Self::default)
+    }
+
+    pub(crate) fn add(&mut self, kind: VacuityKind, name: &str, excerpt: Excerpt, message: String) {
+        let order = |own: &VacuityFinding| (own.kind, own.excerpt.span.start);
+        let at = self.findings.partition_point(|other| order(other) <= (kind, excerpt.span.start));
+        self.findings.insert(at, VacuityFinding { kind, name: name.to_owned(), excerpt, message });
+    }
+
+    /// Adds the probes whose events have not occurred.
+    pub(crate) fn add_probes(&mut self, probes: &Probes, sources: &Sources) {
+        for unreached in probes.unreached() {
+            let (owner, excerpt) = (&unreached.owner, Excerpt::at(sources, unreached.location));
+            let text = &excerpt.text;
+            let (kind, message) = match unreached.kind {
+                ProbeKind::Antecedent => {
+                    (VacuityKind::Implication, format!("in {owner}, the left side of `=>` is never true: {text}"))
+                }
+                _ => (VacuityKind::Branch, format!("in {owner}, this branch is never taken: {text}")),
+            };
+            self.add(kind, owner, excerpt, message);
+        }
+    }
+
+    /// Records that the search has resumed from a checkpoint without flags.
+    pub(crate) fn add_missing_flags(&mut self) {
+        self.undecided.push("branches and implications, because the checkpoint has no record of them".to_owned());
+    }
+}
+
+/// Appends lists of flags to an engine's data for a checkpoint. A reader that does not know them ignores them.
+pub(crate) fn append_flags(saved: Vec<u8>, flags: &[Vec<bool>]) -> Option<Vec<u8>> {
+    postcard::to_extend(flags, saved).ok()
+}
+
+/// Decodes the lists that [`append_flags`] has appended. `rest` is what follows the engine's data.
+pub(crate) fn appended_flags<const N: usize>(rest: &[u8]) -> Option<[Vec<bool>; N]> {
+    postcard::from_bytes::<Vec<Vec<bool>>>(rest).ok()?.try_into().ok()
+}

@@ -1,0 +1,138 @@
+//! The changes between two states of a counterexample, as lines of text.
+//!
+//! A short value is printed in full. Of a long value, only the parts that have changed are printed.
+
+use std::fmt;
+
+use mpcal_values::Value;
+
+use crate::model::system::{Component, ComponentValue};
+
+/// The maximum length, in bytes, of a changed value, or of all variables of a process, that is printed in full.
+const MAX_FULL_LEN: usize = 80;
+
+const INDENT: &str = "    ";
+
+/// Returns the expression for the part of `whole` at `key`, such as `log[2]` or `entry.term`.
+pub(crate) fn part_name(whole: &str, key: &Value) -> String {
+    let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    match key {
+        Value::Str(name) if is_name(name.as_str()) => format!("{whole}.{name}"),
+        _ => format!("{whole}[{key}]"),
+    }
+}
+
+/// Prints how the component `new` differs from `old`.
+pub(crate) fn write_component(f: &mut fmt::Formatter<'_>, old: Option<&Component>, new: &Component) -> fmt::Result {
+    match (old.map(|old| &old.value), &new.value) {
+        _ if old == Some(new) => Ok(()),
+        (Some(ComponentValue::Value(old)), ComponentValue::Value(value)) => {
+            write_change(f, &format!("{INDENT}{}", new.name), Some(old), value)
+        }
+        (Some(ComponentValue::Process(_, old)), ComponentValue::Process(label, variables)) if is_long(variables) => {
+            writeln!(f, "{INDENT}{} is at {label}", new.name)?;
+            variables.iter().enumerate().try_for_each(|(at, (name, value))| {
+                let old = old.get(at).filter(|(known, _)| known == name).map(|(_, value)| value);
+                write_change(f, &format!("{INDENT}{INDENT}{name}"), old, value)
+            })
+        }
+        _ => writeln!(f, "{INDENT}{new}"),
+    }
+}
+
+fn is_long(variables: &[(String, Value)]) -> bool {
+    variables.iter().map(|(name, value)| format!(", {name} = {value}").len()).sum::<usize>() > MAX_FULL_LEN
+}
+
+/// Prints how `new` differs from `old`. `path` starts each line: the indentation, and a name such as `log[2].term`.
+fn write_change(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new: &Value) -> fmt::Result {
+    if old == Some(new) {
+        return Ok(());
+    }
+    let whole = new.to_string();
+    match (old.filter(|_| whole.len() > MAX_FULL_LEN), new) {
+        (Some(Value::Seq(old)), Value::Seq(new)) => {
+            write_sequence(f, path, &old.iter().collect::<Vec<_>>(), &new.iter().collect::<Vec<_>>())
+        }
+        (Some(Value::Set(old)), Value::Set(new)) if old.iter().any(|element| new.contains(element)) => {
+            for (verb, from, other) in [("loses", old, new), ("gains", new, old)] {
+                let mut changed = from.iter().filter(|element| !other.contains(*element));
+                changed.try_for_each(|element| writeln!(f, "{path} {verb} {element}"))?;
+            }
+            Ok(())
+        }
+        (Some(Value::Function(old)), Value::Function(new)) if old.keys().any(|key| new.get(&key).is_some()) => {
+            new.iter().try_for_each(|(key, new)| write_change(f, &part_name(path, &key), old.get(&key), new))?;
+            let gone: Vec<_> = old.keys().filter(|key| new.get(key).is_none()).map(|key| key.to_string()).collect();
+            if gone.is_empty() {
+                return Ok(());
+            }
+            writeln!(f, "{path} has no {} any more", gone.join(", "))
+        }
+        _ => writeln!(f, "{path} = {whole}"),
+    }
+}
+
+/// Prints the removed items of a sequence, and then the changed and the new ones. A removed item has its old index.
+fn write_sequence(f: &mut fmt::Formatter<'_>, path: &str, old: &[&Value], new: &[&Value]) -> fmt::Result {
+    let same = old.iter().zip(new).take_while(|(old, new)| old == new).count();
+    // A queue of unchanged length has lost its head and gained a last item.
+    let is_shifted = same == 0 && old.len() > 1 && new.starts_with(&old[1..]);
+    let count = old.len().saturating_sub(new.len()).max(is_shifted.into());
+    let start = if new[same..].starts_with(&old[same + count..]) { same } else { old.len() - count };
+    match count {
+        0 => {}
+        1 => writeln!(f, "{path} loses item {}", start + 1)?,
+        _ => writeln!(f, "{path} loses items {} to {}", start + 1, start + count)?,
+    }
+    let mut kept = old[..start].iter().chain(&old[start + count..]).copied();
+    (1..).zip(new).try_for_each(|(n, new)| write_change(f, &format!("{path}[{n}]"), kept.next(), new))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn changes(old: ComponentValue, new: ComponentValue) -> String {
+        let [old, new] = [old, new].map(|value| Component { name: "x".to_owned(), value });
+        fmt::from_fn(|f| write_component(f, Some(&old), &new)).to_string()
+    }
+
+    fn sequence(items: impl IntoIterator<Item = i64>) -> Value {
+        Value::Seq(items.into_iter().map(Value::Int).collect())
+    }
+
+    #[test]
+    fn long_values_show_only_their_changed_parts() {
+        let long = |last: i64| sequence((1..40).chain([last]));
+        let record = |n: i64, log: Value| Value::record([("log", log), ("n", Value::Int(n))]);
+        let table = |keys: &[i64]| Value::Function(keys.iter().map(|key| (Value::Int(*key), long(*key))).collect());
+        let set = |from: i64| Value::Set((from..from + 40).map(Value::Int).collect());
+        for (old, new, shown) in [
+            (Value::Int(1), Value::Int(2), "x = 2"),
+            (record(1, long(7)), record(2, long(7)), "x.n = 2"),
+            (record(1, long(7)), record(1, long(8)), "x.log[40] = 8"),
+            (table(&[1, 2]), table(&[2]), "x has no 1 any more"),
+            (Value::Int(1), long(1), &format!("x = {}", long(1))),
+            (table(&[1]), table(&[1, 2]), &format!("x[2] = {}", long(2))),
+            (set(1), set(2), "x loses 1\n    x gains 41"),
+            (sequence(1..41), sequence(1..42), "x[41] = 41"),
+            (sequence(1..41), sequence(2..41), "x loses item 1"),
+            (sequence(1..41), sequence(2..42), "x loses item 1\n    x[40] = 41"),
+            (sequence(1..41), sequence((1..41).filter(|n| *n != 7)), "x loses item 7"),
+            (sequence(1..51), long(0), "x loses items 41 to 50\n    x[40] = 0"),
+        ] {
+            assert_eq!(changes(ComponentValue::Value(old), ComponentValue::Value(new)), format!("    {shown}\n"));
+        }
+    }
+
+    #[test]
+    fn large_processes_show_only_their_changed_variables() {
+        let process = |label: &str, len, n| {
+            let variables = vec![("log".to_owned(), sequence(0..len)), ("n".to_owned(), Value::Int(n))];
+            ComponentValue::Process(label.to_owned(), variables)
+        };
+        assert_eq!(changes(process("a", 1, 1), process("b", 1, 2)), "    x is at b, log = <<0>>, n = 2\n");
+        assert_eq!(changes(process("a", 40, 1), process("b", 40, 2)), "    x is at b\n        n = 2\n");
+    }
+}
