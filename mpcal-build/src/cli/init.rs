@@ -80,7 +80,7 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
     const RESERVED_BY_CARGO: [&str; 4] = ["build", "deps", "examples", "incremental"];
     /// The names of mpcal's own crates, which the new crate must not use: `Cargo.lock` cannot distinguish two local
     /// packages with the same name and version.
-    const OWN_CRATES: [&str; 9] = [
+    const OWN_CRATES: [&str; 10] = [
         "mpcal-build",
         "mpcal-check",
         "mpcal-compiler",
@@ -90,6 +90,7 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
         "mpcal-runtime",
         "mpcal-sim",
         "mpcal-values",
+        "mpcal-view",
     ];
     let name = directory.file_name().and_then(|n| n.to_str()).unwrap_or_default();
     let is_valid = name.starts_with(|c: char| c.is_ascii_alphabetic())
