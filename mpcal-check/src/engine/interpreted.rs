@@ -393,7 +393,10 @@ impl ModelContext {
             let own = [at as u32, self.processes[n].number(&way.process)];
             StateDelta::new(state, globals.chain([own]).collect())
         };
-        let failure = fault.map(|fault| Failure::Step(describe_fault(&self.sources, &fault).into()));
+        let failure = fault.map(|fault| {
+            let (name, label) = (self.name(process), process.label());
+            Failure::Step(format!("{name} at {label}: {}", describe_fault(&self.sources, &fault)).into())
+        });
         (touched, Outcomes { transitions: ways.into_iter().map(way).collect(), failure, is_done: process.has_ended() })
     }
 }

@@ -98,6 +98,19 @@ impl<W: Worker> InteractiveStepper<W> {
         Some(self.decode(before.last(), reached))
     }
 
+    /// Returns the states of the behaviour so far, starting with the initial state.
+    #[must_use]
+    pub fn behaviour(&self) -> Vec<State> {
+        let before = std::iter::once(None).chain(self.states.iter().map(Some));
+        before.zip(&self.states).map(|(before, reached)| self.decode(before, reached)).collect()
+    }
+
+    /// Returns the current state as the system encodes it, or `None` before an initial state is chosen.
+    #[must_use]
+    pub fn state_vector(&self) -> Option<&[u32]> {
+        self.states.last().map(|(_, state)| &state[..])
+    }
+
     /// Returns the states that can come next: the successors of the current state, or the initial states at the start.
     #[must_use]
     pub fn choices(&self) -> Vec<State> {

@@ -15,6 +15,7 @@ use super::branches::Branch;
 use super::fault::{location, Eval, Fault};
 use super::inputs::Input;
 use super::lower::parameter;
+use super::paths::PathLog;
 use super::program::{Process, Program, VariableLocation};
 use super::section::Transition;
 use super::step_matching::StepMatcher;
@@ -76,6 +77,8 @@ pub(super) struct EvalContext<'r> {
     pub(super) keeps_budgets: bool,
     /// The source locations at which execution paths blocked, or `None` if these locations are not collected.
     pub(super) blocked_at: Option<Vec<Span>>,
+    /// The record of the current path's decisions and accesses, or `None` if they are not recorded.
+    pub(super) path: Option<Box<PathLog>>,
 }
 
 /// Returns the part `whole[i][j]…` for these indices.
@@ -112,6 +115,7 @@ impl<'r> EvalContext<'r> {
             step_start_values: Vec::new(),
             keeps_budgets: false,
             blocked_at: None,
+            path: None,
         }
     }
 

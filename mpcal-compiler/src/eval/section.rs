@@ -12,6 +12,7 @@ use mpcal_values::Value;
 use super::branches::Branch;
 use super::context::{part, EvalContext, MappingContext};
 use super::fault::{Eval, Fault};
+use super::paths::Site;
 use super::program::{CallFrame, Pc, Process, Program, Referent, State, VariableLocation};
 use super::step_matching::StepMatcher;
 use crate::base::source::Span;
@@ -244,12 +245,14 @@ impl<'r> EvalContext<'r> {
                 let holds = self.truth(c)?;
                 self.record_branch(|| Branch::of_if(c, holds));
                 self.enter_arm(if holds { &**a } else { &**b });
+                self.log_condition(Site::End(&block.end), c, holds);
                 self.block(if holds { a } else { b })
             }
             End::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
                 self.record_branch(|| Branch::of_blocks(arms, chosen));
                 self.enter_arm(&arms[chosen]);
+                self.log_either(Site::End(&block.end), chosen, arms.len());
                 self.block(&arms[chosen])
             }
             End::Return => {
@@ -402,6 +405,7 @@ impl<'r> EvalContext<'r> {
                     run.bind(*bound, Ok(element));
                     !matches!(run.steps(filter), Err(PathStop::Blocked))
                 })?;
+                self.log_pick(step, *bound, set, element);
                 self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {
@@ -444,12 +448,14 @@ impl<'r> EvalContext<'r> {
                 let holds = self.truth(c)?;
                 self.record_branch(|| Branch::of_if(c, holds));
                 self.enter_arm(if holds { a } else { b });
+                self.log_condition(Site::Step(step), c, holds);
                 self.steps(if holds { a } else { b })?;
             }
             Step::Either(arms) => {
                 let chosen = self.choose(arms.len())?;
                 self.record_branch(|| Branch::of_steps(arms, chosen));
                 self.enter_arm(&arms[chosen]);
+                self.log_either(Site::Step(step), chosen, arms.len());
                 self.steps(&arms[chosen])?;
             }
         }
@@ -504,6 +510,9 @@ impl<'r> EvalContext<'r> {
             return Ok(Ok(self.session().import(value)));
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;
+        if self.path.is_some() {
+            return self.logged_read(parameter, indices, body);
+        }
         let yielded = self.mapping(target.variable, indices, None, body)?;
         let yielded = yielded.ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))?;
         match recorded {
@@ -516,6 +525,9 @@ impl<'r> EvalContext<'r> {
 
     fn write(&mut self, span: Span, parameter: VariableId, indices: &'r [Expr], value: Value) -> Result<(), PathStop> {
         let indices = self.indices(indices)?;
+        if self.path.is_some() {
+            return self.logged_write(span, parameter, indices, value);
+        }
         let target = self.target(parameter);
         let Some(mapping) = target.mapping else { return Ok(self.assign(span, target.variable, &indices, value)?) };
         if self.match_mapped_access(&target, &indices, Some(&value))?.is_some() && self.is_global(&target) {

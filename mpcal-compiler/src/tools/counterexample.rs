@@ -3,12 +3,14 @@
 //! The input is TLC's output and the translation's source map, [`Origins`]. The output is a human-readable report that
 //! shows, for each step, the process, the label, the source lines and the variables that changed.
 
+mod behaviour;
 mod evaluation;
 mod excerpt;
 mod tool_mode;
 
 use std::fmt::Write;
 
+pub use self::behaviour::{behaviour, Behaviour, PrintedState};
 use crate::base::source::Source;
 pub use crate::ir::origins::{LabelOrigin, Origins};
 
