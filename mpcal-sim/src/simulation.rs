@@ -59,8 +59,10 @@ mod host;
 mod liveness;
 mod names;
 mod network;
+mod page;
 mod permanent_faults;
 mod plan;
+mod recorder;
 mod seeds;
 mod targeted_faults;
 mod trace;
@@ -90,6 +92,7 @@ use self::liveness::LivenessPlan;
 pub use self::permanent_faults::PermanentFault;
 use self::permanent_faults::PermanentFaults;
 pub use self::plan::{Fault, Faults, Plan};
+pub use self::recorder::SectionSource;
 pub use self::seeds::{check, CheckSummary};
 pub use self::targeted_faults::Trigger;
 pub use self::trace::Trace;
@@ -144,11 +147,20 @@ pub trait Invariants {
     /// # Panics
     /// If the model has no invariant that can be checked on running nodes.
     fn observer(&self) -> Box<dyn Observe>;
+
+    /// Returns the source text of the model's critical sections, for the page of a failed run. Default: none.
+    fn sections(&self) -> Vec<SectionSource> {
+        Vec::new()
+    }
 }
 
 impl<P: std::ops::Deref<Target: Invariants>> Invariants for P {
     fn observer(&self) -> Box<dyn Observe> {
         (**self).observer()
+    }
+
+    fn sections(&self) -> Vec<SectionSource> {
+        (**self).sections()
     }
 }
 
@@ -412,6 +424,7 @@ impl Simulation {
     /// not expose.
     pub fn invariants_of(&mut self, model: &(impl Invariants + ?Sized)) -> &mut Self {
         self.checks.observers.push(model.observer());
+        self.checks.recorder.iter().for_each(|recorder| recorder.lock().add_sections(model.sections()));
         self
     }
 

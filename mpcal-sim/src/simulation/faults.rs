@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use mpcal_view::FaultKind;
 use tokio::time::sleep_until;
 
 use super::permanent_faults::PermanentFault;
@@ -109,8 +110,25 @@ impl World {
         }
     }
 
+    /// Marks the beginning or the end of `fault` on the page. Crashes and pauses are marked when they take effect.
+    fn record_fault(&self, fault: &Fault, edge: FaultEdge) {
+        let kind = match fault {
+            Fault::PowerLoss(..) | Fault::Kill(..) | Fault::Pause(..) | Fault::Ambush(..) => return,
+            Fault::Partition(..) | Fault::Split(..) | Fault::Deaf(..) => FaultKind::Partition,
+            Fault::Slow(..) | Fault::Flaky(..) | Fault::Cut(_) | Fault::ClockJump(..) => FaultKind::Other,
+            Fault::FullDisk(..) | Fault::FailedFlush(_) | Fault::SlowDisk(..) => FaultKind::Other,
+        };
+        self.record(|recorder, at| match edge {
+            FaultEdge::Begins => {
+                recorder.begin_fault(kind, fault.nodes(), format!("{fault:?}"), fault.duration().is_none());
+            }
+            FaultEdge::Ends => recorder.end_fault(at, &format!("{fault:?}")),
+        });
+    }
+
     /// Applies `fault` when it begins, or reverts it when it ends.
     pub(super) fn apply(&self, fault: &Fault, edge: FaultEdge) {
+        self.record_fault(fault, edge);
         let is_named = |node: &NodeId| fault.nodes().iter().any(|name| name == self.name(*node));
         let (named, mut others): (Vec<_>, Vec<_>) = self.nodes().partition(is_named);
         if !matches!(fault, Fault::Split(..)) {

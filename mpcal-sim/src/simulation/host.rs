@@ -135,10 +135,12 @@ impl Host for SimulatedHost {
     }
 
     fn started(&self, inspect: &dyn Fn() -> Inspection) {
+        self.world.record(|recorder, at| recorder.step(at, self.world.name(self.node), true, inspect));
         self.world.observe(inspect, |observer, archetype| observer.start(self.world.name(self.node), archetype));
     }
 
     fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
+        self.world.record(|recorder, at| recorder.step(at, self.world.name(self.node), false, inspect));
         self.world.count_step(self.node, inspect);
         self.world.observe(inspect, |observer, archetype| observer.step(self.world.name(self.node), archetype));
         self.world.check_invariants();
@@ -149,6 +151,7 @@ impl Host for SimulatedHost {
     }
 
     fn committed(&self, effects: &StepEffects) {
+        self.world.record(|recorder, _| recorder.effects(effects));
         self.world.notify_observers(|observer| observer.effects(self.world.name(self.node), effects));
     }
 
@@ -214,7 +217,7 @@ async fn with_disk_latency(life: Arc<SimulatedHost>, mut work: Boxed<()>) {
         let flush_count = disk.flush_count();
         let polled = work.as_mut().poll(cx);
         if disk.flush_count() > flush_count {
-            world.log(format_args!("{} syncs a file, hash {:08x}", world.name(*node), disk.hash() as u32));
+            world.log_detail(format_args!("{} syncs a file, hash {:08x}", world.name(*node), disk.hash() as u32));
             world.on_flush(*node);
         }
         polled

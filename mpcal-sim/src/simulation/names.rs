@@ -24,7 +24,7 @@ impl World {
     /// Initially, only `localhost` and the names from [`Simulation::bind_name`] exist.
     pub fn bind_name(&self, name: &str, addresses: impl IntoIterator<Item = impl Into<IpAddr>>) {
         let addresses: Vec<IpAddr> = addresses.into_iter().map(Into::into).collect();
-        self.log(format_args!("{name} resolves to {addresses:?}"));
+        self.log_detail(format_args!("{name} resolves to {addresses:?}"));
         self.network().names.lock().insert(name.to_owned(), addresses);
     }
 

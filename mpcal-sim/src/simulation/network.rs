@@ -162,7 +162,7 @@ impl World {
         let (life, listener) = network.find(to).ok_or(io::ErrorKind::ConnectionRefused)?;
         let ((here, near), (far, there)) = (tokio::io::duplex(BUFFER_SIZE), tokio::io::duplex(BUFFER_SIZE));
         let address = SocketAddr::from(([10, 255, 0, from.node.0 as u8], self.port()));
-        self.log(format_args!("{} connects to {}", self.name(from.node), self.name(node)));
+        self.log_detail(format_args!("{} connects to {}", self.name(from.node), self.name(node)));
         listener.send((Stream::new(there), address)).map_err(|_| io::ErrorKind::ConnectionRefused)?;
         let (world, nodes) = (self.clone(), [from.node, node]);
         let task = tokio::spawn(async move { world.run_connection([from, life], near, far).await }).abort_handle();
@@ -191,7 +191,7 @@ impl World {
             () = gone => {}
             _ = async { tokio::try_join!(biased; self.forward(a, b, from_a, to_b), self.forward(b, a, from_b, to_a)) } => {}
         }
-        self.log(format_args!("a connection between {} and {} closes", self.name(a), self.name(b)));
+        self.log_detail(format_args!("a connection between {} and {} closes", self.name(a), self.name(b)));
     }
 
     /// Carries one direction of a simulated TCP connection, from the node `from` to the node `to`.
@@ -257,6 +257,6 @@ impl World {
     /// Adds the delivery of `bytes` to the trace, with their length and hash.
     pub(super) fn log_delivery(&self, bytes: &[u8], from: NodeId, to: NodeId) {
         let (count, from, to) = (bytes.len(), self.name(from), self.name(to));
-        self.log(format_args!("{count} bytes from {from} to {to}, hash {:08x}", checksum(bytes) as u32));
+        self.log_detail(format_args!("{count} bytes from {from} to {to}, hash {:08x}", checksum(bytes) as u32));
     }
 }

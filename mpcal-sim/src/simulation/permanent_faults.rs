@@ -89,6 +89,13 @@ impl World {
         let node = self.node_named(fault.node());
         let block = |from, to| self.network().block(&[from], &[to], |count| *count += 1);
         self.log(&fault);
+        if let PermanentFault::Partition(name, _)
+        | PermanentFault::InboundPartition(name, _)
+        | PermanentFault::OutboundPartition(name, _) = &fault
+        {
+            let (kind, nodes) = (mpcal_view::FaultKind::Partition, std::slice::from_ref(name));
+            self.record(|recorder, _| recorder.begin_fault(kind, nodes, String::new(), false));
+        }
         match &fault {
             PermanentFault::Kill(name) => self.stop_forever(node, &Fault::Kill(name.clone(), Duration::MAX)),
             PermanentFault::PowerLoss(name) => self.stop_forever(node, &Fault::PowerLoss(name.clone(), Duration::MAX)),

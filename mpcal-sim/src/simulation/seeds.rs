@@ -5,9 +5,11 @@ use std::env;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::mem::discriminant;
+use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::page::{self, PageOptions};
 use super::{Failure, Run, Simulation, Trace};
 
 /// The interval between determinism checks. The first seed and every 16th seed after it run twice, and must produce
@@ -20,6 +22,9 @@ const MAX_SHRINK_ATTEMPTS: usize = 200;
 /// The default time limit for minimizing a failed simulation, which is done by rerunning it with fewer faults. The
 /// environment variable `MPCAL_SHRINKING` overrides the limit.
 const DEFAULT_SHRINK_TIME: Duration = Duration::from_secs(60);
+
+/// The number of events that a failure report lists if there is a page with the whole run.
+const REPORTED_EVENTS: usize = 10;
 
 /// Statistics over all runs of a successful [`check`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,12 +65,14 @@ impl fmt::Display for CheckSummary {
 /// | `MPCAL_SIMULATION_SEED` | Runs only this seed, to reproduce a failure. |
 /// | `MPCAL_SIMULATION_FAULTS` | Injects only the random faults with these comma-separated indices in the plan. |
 /// | `MPCAL_SHRINKING` | Sets the time limit for shrinking a fault plan, in seconds. The default is 60. |
+/// | `MPCAL_SIMULATION_PAGES` | Sets the directory for the page of a failed run. The default is `target/simulations`. |
+/// | `MPCAL_SIMULATION_STEPS` | Sets how many of the last steps that page shows. The default is 20,000, and 0 writes no page. |
 ///
 /// Each variable also works without the prefix `MPCAL_`.
 ///
 /// # Panics
-/// If a run fails. The message shows the run's last events, its seed, the shrunk fault plan and a command that
-/// reproduces the failure. Also panics if two runs with the same seed differ, or if a variable has an invalid value.
+/// If a run fails. The message shows the run's last events, its seed, the shrunk fault plan, a command that
+/// reproduces the failure, and the path of an HTML page with the run's sequence diagram. Also panics if two runs with the same seed differ, or if a variable has an invalid value.
 pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary {
     // Earlier releases read these variables without the prefix.
     let variable = |name: &str| env::var(format!("MPCAL_{name}")).or_else(|_| env::var(name)).ok();
@@ -102,10 +109,10 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary 
         checked.simulated += result.simulated;
         checked.elapsed = start.elapsed();
         if result.outcome.is_err() {
-            panic!(
-                "{}",
-                report(&shrink(&run, result, number("SHRINKING").map_or(DEFAULT_SHRINK_TIME, Duration::from_secs)))
-            );
+            let smallest = shrink(&run, result, number("SHRINKING").map_or(DEFAULT_SHRINK_TIME, Duration::from_secs));
+            let directory = variable("SIMULATION_PAGES").map(PathBuf::from);
+            let max_steps = number("SIMULATION_STEPS").unwrap_or(page::DEFAULT_STEPS);
+            panic!("{}", report(&run, &smallest, directory, max_steps));
         }
         if (seed - first).is_multiple_of(DETERMINISM_CHECK_INTERVAL) && run(new_simulation()).trace != result.trace {
             let [one, other] =
@@ -165,27 +172,36 @@ fn is_same_failure(one: &Failure, other: &Failure) -> bool {
     discriminant(one) == discriminant(other) && signature(one) == signature(other)
 }
 
-/// Formats the report on a failed run.
-fn report<T>(run: &Run<T>) -> String {
-    let Run { seed, fault_indices, outcome, trace, simulated, .. } = run;
-    let plan = schedule(run);
+/// Writes the page of the run `failed` with at most `max_steps` steps to `directory`, and returns the failure report.
+fn report<T>(
+    run: &impl Fn(Simulation) -> Run<T>,
+    failed: &Run<T>,
+    directory: Option<PathBuf>,
+    max_steps: u64,
+) -> String {
+    let Run { seed, fault_indices, outcome, trace, simulated, .. } = failed;
     let failure = match outcome {
-        Err(Failure::NoProgress(limit)) if !run.permanent_faults.is_empty() => {
+        Err(Failure::NoProgress(limit)) if !failed.permanent_faults.is_empty() => {
             format!("workload did not finish within {limit:?} after the core had healed")
         }
         Err(failure) => failure.to_string(),
         Ok(_) => String::new(),
     };
-    let permanent = permanent_faults(run);
+    let faults = format!("{}fault plan after shrinking:\n{}", permanent_faults(failed), schedule(failed));
     let fault_indices: Vec<_> = fault_indices.iter().map(ToString::to_string).collect();
-    format!(
-        "last events of the run:\n{trace}\
-         seed {seed} fails after {:.3}s: {failure}\n{permanent}fault plan after shrinking:\n{plan}\
-         to reproduce: MPCAL_SIMULATION_SEED={seed} MPCAL_SIMULATION_FAULTS={} {}",
-        simulated.as_secs_f64(),
-        fault_indices.join(","),
-        test_command(),
-    )
+    let command =
+        format!("MPCAL_SIMULATION_SEED={seed} MPCAL_SIMULATION_FAULTS={} {}", fault_indices.join(","), test_command());
+    let summary =
+        format!("seed {seed} fails after {:.3}s: {failure}\n{faults}to reproduce: {command}", simulated.as_secs_f64());
+    let options = PageOptions { directory, max_steps, failure, faults, command };
+    let (event_count, page) = match (max_steps > 0).then(|| page::write(run, failed, options)) {
+        Some(Ok(path)) => (REPORTED_EVENTS, format!("to see the run, open {}\n", path.display())),
+        Some(Err(error)) => (usize::MAX, format!("cannot write the page of the run: {error}\n")),
+        None => (usize::MAX, String::new()),
+    };
+    let events = trace.to_string();
+    let events: Vec<_> = events.split_inclusive('\n').collect();
+    format!("last events of the run:\n{}{page}{summary}", events[events.len().saturating_sub(event_count)..].concat())
 }
 
 /// Formats the core and the permanent faults of a run. The text is empty if the run has no such fault.

@@ -16,6 +16,8 @@ const MAX_RECENT_EVENTS: usize = 200;
 pub struct Trace {
     hash: Xxh3,
     count: u64,
+    /// The number of steps that the processes have taken. Steps are not events.
+    step_count: u64,
     keeps_all: bool,
     events: VecDeque<(Duration, String)>,
 }
@@ -47,6 +49,14 @@ impl Trace {
             self.events.pop_front();
         }
         self.events.push_back((at, event));
+    }
+
+    pub(super) fn count_step(&mut self) {
+        self.step_count += 1;
+    }
+
+    pub(super) fn step_count(&self) -> u64 {
+        self.step_count
     }
 
     /// Returns the total number of events in the run.

@@ -15,6 +15,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use mpcal_runtime::host::within;
 use mpcal_runtime::Inspection;
+use mpcal_view::FaultKind;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -26,6 +27,7 @@ use super::faults::ActiveFaults;
 use super::host::SimulatedHost;
 use super::network::Network;
 use super::permanent_faults::PermanentFaults;
+use super::recorder::Recorder;
 use super::targeted_faults::TargetedFaults;
 use super::trace::Trace;
 use super::{catch_panic, panic_message, Failure, Observe};
@@ -50,6 +52,8 @@ type Invariant = Box<dyn FnMut() -> Result<(), String> + Send>;
 pub(super) struct Checks {
     pub(super) invariants: Vec<(String, Invariant)>,
     pub(super) observers: Vec<Box<dyn Observe>>,
+    /// The recorder for the page of a failed run, if this run repeats one.
+    pub(super) recorder: Option<Arc<Mutex<Recorder>>>,
 }
 
 /// The delay before a node restarts after it has failed with a disk error, or has lost its disk.
@@ -101,6 +105,7 @@ struct WorldState {
     permanent_faults: Mutex<PermanentFaults>,
     checks: Mutex<Checks>,
     trace: Mutex<Trace>,
+    recorder: Option<Arc<Mutex<Recorder>>>,
     failure: Mutex<Option<Failure>>,
     failed: Notify,
 }
@@ -145,7 +150,11 @@ impl World {
     pub(super) fn new(mut seeds: Rng, nodes: Vec<SimulatedNode>, checks: Checks, trace: Trace) -> Self {
         let chance =
             RandomStreams { tasks: seeds.fork(), network: seeds.fork(), disks: seeds.fork(), nodes: seeds.fork() };
+        if let Some(recorder) = &checks.recorder {
+            recorder.lock().set_nodes(nodes.iter().map(|node| node.name.clone()).collect());
+        }
         Self(Arc::new(WorldState {
+            recorder: checks.recorder.clone(),
             start: Instant::now(),
             is_healed: AtomicBool::new(false),
             healed: Notify::new(),
@@ -199,10 +208,36 @@ impl World {
         self.0.start.elapsed()
     }
 
-    /// Adds an event to the run's trace, which failure reports show.
+    /// Adds an event to the run's trace, which the report and the page of a failed run show.
     pub fn log(&self, event: impl Display) {
+        let event = event.to_string();
+        self.record(|recorder, at| recorder.event(at, &event));
+        self.0.trace.lock().add(self.elapsed(), event);
+    }
+
+    /// Adds an event to the run's trace that is too frequent for the page, such as the delivery of a packet.
+    pub(super) fn log_detail(&self, event: impl Display) {
         let at = self.elapsed();
         self.0.trace.lock().add(at, event.to_string());
+    }
+
+    /// Calls `record` with the recorder and the current time, if this run is recorded.
+    pub(super) fn record(&self, record: impl FnOnce(&mut Recorder, Duration)) {
+        if let Some(recorder) = &self.0.recorder {
+            record(&mut recorder.lock(), self.elapsed());
+        }
+    }
+
+    /// Records that the number of faults of one kind on `node` has changed from `before` to `now`.
+    fn record_outage(&self, node: NodeId, kind: FaultKind, before: u32, now: u32) {
+        self.record(|recorder, at| {
+            let key = format!("{kind:?} {}", node.0);
+            match (before, now) {
+                (0, 1..) => recorder.begin_fault(kind, &[self.name(node).to_owned()], key, false),
+                (1.., 0) => recorder.end_fault(at, &key),
+                _ => {}
+            }
+        });
     }
 
     /// Sleeps for a random simulated time of up to `max`. The seed determines the duration.
@@ -323,6 +358,7 @@ impl World {
     /// Fails the run if too many steps are taken without time advancing. `inspect` identifies the process for the error
     /// message.
     pub(super) fn count_step(&self, node: NodeId, inspect: &dyn Fn() -> Inspection) {
+        self.0.trace.lock().count_step();
         let (now, mut steps) = (Instant::now(), self.0.steps.lock());
         *steps = (now, if steps.0 == now { steps.1.saturating_add(1) } else { 1 });
         if steps.1 == MAX_STEPS_PER_INSTANT {
@@ -356,7 +392,7 @@ impl World {
 
     /// Returns `true` if an observer needs the reads and writes of each step.
     pub(super) fn observes_effects(&self) -> bool {
-        self.0.checks.lock().observers.iter().any(|observer| observer.needs_effects())
+        self.0.recorder.is_some() || self.0.checks.lock().observers.iter().any(|observer| observer.needs_effects())
     }
 
     /// Passes an event to each observer. Fails the run if an observer panics.
@@ -389,6 +425,7 @@ impl World {
         let first = &mut *self.0.failure.lock();
         if first.is_none() {
             self.log(failure.to_string().lines().next().unwrap_or_default());
+            self.record(|recorder, _| recorder.stop());
             *first = Some(failure);
             self.0.failed.notify_one();
         }
@@ -406,6 +443,7 @@ impl World {
 
     /// Shuts down the network and all nodes, and returns the trace.
     pub(super) fn end(&self) -> Trace {
+        self.record(|recorder, _| recorder.stop());
         self.0.network.close();
         self.0.sockets.close();
         self.nodes().for_each(|node| self.kill(node));
@@ -421,6 +459,8 @@ impl World {
         change(&mut entry.state.lock().faults);
         let now = self.active_faults(node);
         entry.disk.set_full(now.full_disks > 0);
+        self.record_outage(node, FaultKind::Crash, before.crashes, now.crashes);
+        self.record_outage(node, FaultKind::Pause, before.pauses, now.pauses);
         match (before.crashes, now.crashes) {
             (0, 1..) => {
                 self.kill(node);
