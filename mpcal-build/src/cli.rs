@@ -15,6 +15,8 @@ mod convert;
 mod diff;
 mod explain;
 mod explain_trace;
+#[cfg(feature = "explore")]
+mod explore;
 mod files;
 mod fmt;
 mod graph;
@@ -26,6 +28,7 @@ mod limits;
 mod lsp;
 mod manual;
 mod origin;
+mod page;
 mod pluscal;
 mod replay;
 mod report;
@@ -60,6 +63,7 @@ Examples:
   mpcal-build init counter               create a crate with an example model
   mpcal-build check lock.tla             report errors and warnings
   mpcal-build verify lock.tla            model-check the properties in lock.cfg
+  mpcal-build explore lock.tla           step through the model in the browser
   mpcal-build run lock.tla               run the model as a local cluster
   mpcal-build tlc lock.tla               model-check with TLC instead
   mpcal-build as-tlc -workers 4 Spec     model-check with TLC's flags and output
@@ -120,6 +124,8 @@ enum Command {
     Watch(watch::Watch),
     Verify(verify::Verify),
     Walk(walk::Walk),
+    #[cfg(feature = "explore")]
+    Explore(explore::Explore),
     Run(run::Run),
     Trace(trace::Trace),
     Pluscal(pluscal::Pluscal),
@@ -179,6 +185,10 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     config.no_multiple_writes(cli.no_multiple_writes);
     config.may_extend =
         matches!(cli.command, Command::Verify(_) | Command::Walk(_) | Command::Tlc(_) | Command::ExplainTrace(_));
+    #[cfg(feature = "explore")]
+    if matches!(cli.command, Command::Explore(_)) {
+        config.may_extend = true;
+    }
     if let Some(path) = cli.config {
         config.configuration(path);
     }
@@ -196,6 +206,8 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Watch(c) => c.run(&config, cli.message_format),
         Command::Verify(c) => c.run(&config, linked, cli.message_format),
         Command::Walk(c) => c.run(&config, cli.message_format),
+        #[cfg(feature = "explore")]
+        Command::Explore(c) => c.run(&config, cli.message_format),
         Command::Run(c) => c.run(&config, cli.message_format),
         Command::Trace(c) => c.run(&config, cli.message_format),
         Command::Pluscal(c) => c.run(&config, cli.message_format),

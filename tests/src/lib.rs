@@ -10,6 +10,7 @@ pub mod fixture;
 pub mod fuzz;
 pub mod generate;
 pub mod ledger;
+pub mod page;
 pub mod pair;
 pub mod plain;
 pub mod programs;

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use super::files::print;
-use super::{report, Exit, MessageFormat};
+use super::{page, report, Exit, MessageFormat};
 use crate::Config;
 use mpcal_compiler::counterexample::{self, Verdict};
 
@@ -22,6 +22,9 @@ Example:
 pub(super) struct ExplainTrace {
     /// The model that TLC checked.
     file: PathBuf,
+    /// Write the counterexample to this file as an HTML page with a sequence diagram.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
 }
 
 /// The maximum size of TLC output that is read from standard input (1 GiB). The rest is ignored.
@@ -33,7 +36,12 @@ impl ExplainTrace {
         if let Err(error) = std::io::stdin().take(MAX_BYTES).read_to_end(&mut output) {
             return report::error(format, Some(Path::new("standard input")), &error.to_string(), None);
         }
-        explain(&self.file, &String::from_utf8_lossy(&output), config, format).unwrap_or_else(|e| e)
+        let output = String::from_utf8_lossy(&output);
+        let exit = explain(&self.file, &output, config, format).and_then(|exit| {
+            self.html.iter().try_for_each(|path| page::tlc::write(path, &self.file, &output, config, format))?;
+            Ok(exit)
+        });
+        exit.unwrap_or_else(|e| e)
     }
 }
 

@@ -153,7 +153,7 @@ pub(super) fn show_new(spec: &SpecCompilation, shown: &[Diagnostic], format: Mes
 
 /// Compiles a plain specification for a search. If it has variables but no configuration, its behaviour is `Spec`, or
 /// else `Init` and `Next`.
-fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &Config) -> SpecCompilation {
+pub(super) fn compile_checkable(source: &Source, configuration: Option<&Source>, config: &Config) -> SpecCompilation {
     let compile = |configuration| config.spec_compilation(source.clone(), Some(configuration), false);
     if let Some(configuration) = configuration {
         return compile(configuration.clone());

@@ -12,7 +12,7 @@ use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Source, Sources};
 
 use super::files::{apply_update, directory, print, FileUpdate, UpdateMode};
-use super::{explain_trace, report, Exit, MessageFormat};
+use super::{explain_trace, page, report, Exit, MessageFormat};
 use crate::build_script::inputs;
 use crate::Config;
 
@@ -42,6 +42,9 @@ pub(super) struct Tlc {
     /// Translate to PlusCal and run `pcal.trans` on the result, instead of translating directly to TLA+.
     #[arg(long)]
     pluscal: bool,
+    /// Write the counterexample to this file as an HTML page with a sequence diagram.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     /// Further arguments, which are passed on to TLC.
     #[arg(last = true)]
     arguments: Vec<String>,
@@ -86,10 +89,15 @@ impl Tlc {
             tools.with_built_in_modules(config.spec_compilation(source, None, true).sources())?
         };
         let output = tools.check(directory(&self.file), name, &arguments, !is_model)?;
-        if output.has_error && is_model {
-            return explain_trace::explain(Path::new(&root.sources().model().path), &output.text, config, format);
-        }
-        Ok(if output.success && !output.has_error { Exit::Success } else { Exit::Failure })
+        let exit = if output.has_error && is_model {
+            explain_trace::explain(Path::new(&root.sources().model().path), &output.text, config, format)?
+        } else if output.success && !output.has_error {
+            Exit::Success
+        } else {
+            Exit::Failure
+        };
+        self.html.iter().try_for_each(|path| page::tlc::write(path, &self.file, &output.text, config, format))?;
+        Ok(exit)
     }
 
     /// Updates the model's TLA+ translation before TLC runs. `root` is the module that TLC will check.

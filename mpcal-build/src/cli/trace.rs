@@ -40,7 +40,7 @@ Examples:
   # Validate with a configuration that has the constants of the run
   mpcal-build trace check --config trace.cfg lock.tla run/*.steps
 
-  # Write an HTML report if validation fails
+  # See the run, and where it leaves the model, as a sequence diagram
   mpcal-build trace check --html report.html lock.tla run
 
   # Export the matching behaviour for a trace viewer
@@ -107,7 +107,7 @@ struct Check {
     /// Use this for a variable that is also written from outside the recorded system. This option can be repeated.
     #[arg(long, value_name = "VARIABLE")]
     open: Vec<String>,
-    /// If no behaviour matches, write an HTML report of where the trace diverges from the model.
+    /// Write the run to this file as an HTML page with a sequence diagram, which marks any step that the model rejects.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Write the matching behaviour, or the longest matching prefix, in the Informal Trace Format (ITF) for trace
@@ -126,6 +126,9 @@ struct Show {
     /// Print the steps in the input format of ShiViz, which draws a space-time diagram of them.
     #[arg(long)]
     shiviz: bool,
+    /// Write the steps to this file as an HTML page with a sequence diagram, instead of printing them.
+    #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
+    html: Option<PathBuf>,
 }
 
 impl Trace {
@@ -146,7 +149,8 @@ impl Check {
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
         let verdict = mpcal_compiler::with_stack(|| {
             let model = Interpreted::new(&compilation)?;
-            let question = ValidationOptions { open: &self.open, most, behaviour: self.itf.is_some() };
+            let question =
+                ValidationOptions { open: &self.open, most, behaviour: self.itf.is_some() || self.html.is_some() };
             let verdict = validate(&model, &recording, &question, &mut show_progress);
             if io::stderr().is_terminal() {
                 let _ = write!(io::stderr(), "\r\x1b[K");
@@ -169,9 +173,13 @@ impl Check {
             fs::write(path, format!("{trace}\n"))
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
-        if let (Some(path), Verdict::Unexplained(frontier) | Verdict::Open(frontier)) = (&self.html, &verdict) {
-            let page = page::html(&self.file.display().to_string(), &recording, frontier);
-            fs::write(path, page).map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
+        if let Some(path) = &self.html {
+            let found = (&verdict, &page::origins(&verdict, &recording)[..]);
+            let summary = as_text(&verdict);
+            let build = || page::of_validation(&self.file, &compilation, &recording, found, &summary);
+            let document =
+                mpcal_compiler::with_stack(build).map_err(|why| report::model_error(format, &self.file, &why))?;
+            super::page::write(path, &document, format)?;
         }
         Ok(if matches!(verdict, Verdict::Explained { .. }) { Exit::Success } else { Exit::Failure })
     }
@@ -180,6 +188,9 @@ impl Check {
 impl Show {
     fn run(&self, format: MessageFormat) -> Result<Exit, Exit> {
         let recording = self.logs.read(format)?;
+        if let Some(path) = &self.html {
+            return super::page::write(path, &page::of_recording(&recording), format).map(|()| Exit::Success);
+        }
         if self.shiviz {
             print(&shiviz::text(&recording), format)?;
             return Ok(Exit::Success);

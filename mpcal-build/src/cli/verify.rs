@@ -58,6 +58,9 @@ Examples:
   # Draw the state graph
   mpcal-build verify --graph lock.svg lock.tla
 
+  # See a counterexample as a sequence diagram
+  mpcal-build verify --html lock.html lock.tla
+
   # Save a counterexample for a trace viewer, and as a regression test
   mpcal-build verify --itf trace.itf.json --test tests/found.rs lock.tla
 
@@ -129,6 +132,12 @@ pub(super) struct Verify {
     /// Write the counterexample, if any, to this file in the Informal Trace Format (ITF), for trace viewers.
     #[arg(long, value_name = "FILE")]
     itf: Option<PathBuf>,
+    /// Write the result to this file as an HTML page, with the counterexample as a sequence diagram.
+    ///
+    /// The page is self-contained and includes the model's text. It shows the variables, so the configuration's `ALIAS`
+    /// is not applied.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
     /// Write the counterexample, if any, to this file as a Rust regression test.
     ///
     /// The test replays the counterexample, and fails for as long as the generated code can reproduce it. Liveness
@@ -239,6 +248,11 @@ impl Verify {
             report::note(format, &notice);
         }
         Ok(())
+    }
+
+    /// Returns `false` if a requested file needs the real states, which the configuration's `ALIAS` would hide.
+    fn shows_alias(&self) -> bool {
+        self.test.is_none() && self.itf.is_none() && self.html.is_none()
     }
 
     /// Returns the directory for spill files: that of the checkpoint, or else the current directory.

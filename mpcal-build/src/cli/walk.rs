@@ -4,12 +4,15 @@ use std::io::{self, BufRead, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use mpcal_check::{End, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker};
+use mpcal_check::{End, Explanation, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
+use mpcal_compiler::eval::Program;
 use mpcal_compiler::{Compilation, Sources, SpecCompilation};
+use mpcal_view::Origin;
 
 use super::files::print;
 use super::host::ProcessHost;
+use super::page::{self, Model, Page};
 use super::route::{self, Engine, Refusal};
 use super::{limits, report, Exit, MessageFormat};
 use crate::Config;
@@ -40,6 +43,9 @@ pub(super) struct Walk {
     /// The random seed for operators such as `RandomElement`.
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
+    /// Write the steps that were taken to this file as an HTML page with a sequence diagram, when the walk ends.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
 }
 
 const HELP: &str = "enter the number of a step, `b` to go back, `s` to show the whole state, or `q` to quit\n";
@@ -63,12 +69,16 @@ impl Walk {
             Ok(system) => system,
             Err(message) => return fail(message),
         };
-        let walk = match start(&system) {
-            Ok(walk) => walk,
+        let (mut walk, program) = match start(&system).and_then(|walk| Ok((walk, Program::of(compilation)?))) {
+            Ok(started) => started,
             Err(message) => return fail(message),
         };
         let warnings = || report::apply_deny(config, system.warnings());
-        Ok(interact(walk, true, compilation.sources(), warnings, format).unwrap_or_else(|exit| exit))
+        let exit = interact(&mut walk, true, compilation.sources(), warnings, format).and_then(|exit| {
+            let explain = |name: &str, state: &[u32]| system.explain(name, state);
+            self.write_page(&walk, compilation.sources(), Model::Archetypes(&program), &explain, format).map(|()| exit)
+        });
+        Ok(exit.unwrap_or_else(|exit| exit))
     }
 
     fn plain(&self, compilation: &SpecCompilation, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
@@ -82,7 +92,26 @@ impl Walk {
             return Err(fail("there are no steps to take: the configuration has no `SPECIFICATION`".to_owned()));
         }
         let warnings = || report::apply_deny(config, system.warnings());
-        interact(start(&system).map_err(fail)?, false, compilation.sources(), warnings, format)
+        let mut walk = start(&system).map_err(fail)?;
+        let exit = interact(&mut walk, false, compilation.sources(), warnings, format)?;
+        let (locate, explain) =
+            (|action: &str| system.action_span(action), |name: &str, state: &[u32]| system.explain(name, state));
+        self.write_page(&walk, compilation.sources(), Model::Plain(&locate), &explain, format).map(|()| exit)
+    }
+
+    fn write_page<W: Worker>(
+        &self,
+        walk: &InteractiveStepper<W>,
+        sources: &Sources,
+        model: Model<'_>,
+        explain: &dyn Fn(&str, &[u32]) -> Option<Explanation>,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
+        let Some(path) = &self.html else { return Ok(()) };
+        let mut page = Page::new(&self.file, Origin::Walk, sources, model);
+        page.extend(&walk.behaviour());
+        let outcome = page.walk_outcome(walk, explain);
+        page::write(path, &page.run.finish(outcome), format)
     }
 }
 
@@ -97,14 +126,14 @@ fn start<S: System>(system: &S) -> Result<InteractiveStepper<S::Worker>, String>
 
 /// Reads commands from standard input until the user quits. `has_processes` is `false` for a plain specification.
 fn interact<W: Worker>(
-    mut walk: InteractiveStepper<W>,
+    walk: &mut InteractiveStepper<W>,
     has_processes: bool,
     sources: &Sources,
     warnings: impl Fn() -> Vec<Diagnostic>,
     format: MessageFormat,
 ) -> Result<Exit, Exit> {
     let (mut lines, prompt) = (io::stdin().lock().lines(), if io::stdin().is_terminal() { "> " } else { "" });
-    let mut text = describe(&walk, None, has_processes);
+    let mut text = describe(walk, None, has_processes);
     let mut warned = Vec::new();
     loop {
         let mut warnings = warnings();
@@ -119,10 +148,10 @@ fn interact<W: Worker>(
         let choice = line.trim().parse::<usize>().ok().and_then(|n| n.checked_sub(1));
         text = match line.trim() {
             "q" => return Ok(exit),
-            "s" => describe(&walk, None, has_processes),
-            "b" if walk.back() => changes(&walk),
+            "s" => describe(walk, None, has_processes),
+            "b" if walk.back() => changes(walk),
             "b" => "cannot go back from the initial state\n".to_owned(),
-            _ if choice.is_some_and(|choice| walk.take(choice)) => changes(&walk),
+            _ if choice.is_some_and(|choice| walk.take(choice)) => changes(walk),
             _ => HELP.to_owned(),
         };
     }

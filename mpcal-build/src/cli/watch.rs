@@ -35,8 +35,7 @@ impl Watch {
 /// Calls `run` now, and again whenever a `.tla` or `.cfg` file is saved in a watched directory. The watched directories
 /// are those of `files`, that of the TLC configuration, and the include directories.
 pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFormat, run: impl Fn() -> Exit) -> Exit {
-    let beside = files.iter().chain(&config.configuration).map(|file| directory(file).to_owned());
-    let directories: Vec<PathBuf> = beside.chain(config.include.iter().cloned()).collect();
+    let directories = directories(files, config);
     loop {
         let before = file_stamps(&directories);
         let outcome = if run() == Exit::Success { "no errors" } else { "there are errors" };
@@ -55,8 +54,17 @@ pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFo
     }
 }
 
-/// Returns the modification time and length of each `.tla` and `.cfg` file in `directories`.
-fn file_stamps(directories: &[PathBuf]) -> BTreeMap<PathBuf, (Option<SystemTime>, u64)> {
+/// Returns the directories of `files` and of the TLC configuration, and the include directories.
+pub(super) fn directories(files: &[PathBuf], config: &Config) -> Vec<PathBuf> {
+    let beside = files.iter().chain(&config.configuration).map(|file| directory(file).to_owned());
+    beside.chain(config.include.iter().cloned()).collect()
+}
+
+/// The modification time and length of each watched file.
+pub(super) type Stamps = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
+
+/// Returns the stamps of the `.tla` and `.cfg` files in `directories`.
+pub(super) fn file_stamps(directories: &[PathBuf]) -> Stamps {
     let entries = directories.iter().flat_map(|d| fs::read_dir(d).into_iter().flatten().flatten());
     let sources = entries.filter(|e| e.path().extension().is_some_and(|x| x == "tla" || x == "cfg"));
     sources.filter_map(|e| e.metadata().ok().map(|m| (e.path(), (m.modified().ok(), m.len())))).collect()

@@ -555,7 +555,7 @@ fn step_logs_export_to_shiviz_itf_and_html() {
     let page = directory.path().join("why.html");
     let (code, _) = run.check(directory.path(), &["--max-states", "20000", "--html", &page.display().to_string()]);
     let page = fs::read_to_string(page).expect("there is a page");
-    assert!(code == Some(1) && page.contains("<li class=\"blocked\">") && page.contains("Supplier(0)"), "{page}");
+    assert!(code == Some(1) && page.contains(r#""kind":"rejected","lane""#) && page.contains("Supplier(0)"), "{page}");
 }
 
 #[test]

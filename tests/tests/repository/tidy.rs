@@ -71,11 +71,14 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("postcard::", &["mpcal-eval/src/program.rs"]),
         ("serde_json::", &["mpcal-eval/src/library/json.rs"]),
         ("xxhash_rust::", &["mpcal-sim/src/simulation/trace.rs"]),
+        ("hyper", &["mpcal-build/src/cli/explore/server.rs"]),
+        ("tokio::", &["mpcal-build/src/cli/explore/server.rs"]),
+        ("sha2::", &["mpcal-view/src/html.rs"]),
     ];
     for allowed in wrappers.iter().flat_map(|(_, allowed)| *allowed) {
         assert!(root().join(allowed).exists(), "the wrapper module {allowed} does not exist");
     }
-    let crates = ["build", "check", "compiler", "eval", "runtime", "sim", "values"];
+    let crates = ["build", "check", "compiler", "eval", "runtime", "sim", "values", "view"];
     for krate in crates.map(|name| format!("mpcal-{name}/src")) {
         for path in rust_files(&root().join(&krate)) {
             let (name, text) = (name(&path), fs::read_to_string(&path).unwrap());
@@ -207,6 +210,7 @@ fn files_are_short_and_have_a_module_comment() {
         "mpcal-runtime",
         "mpcal-sim",
         "mpcal-values",
+        "mpcal-view",
         "examples",
         "raftkv",
         "xtask",

@@ -31,6 +31,8 @@ pub(super) struct Findings {
     pub(super) vacuity: Option<Vacuity>,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
+    /// The page for `--html`, or `None` if the run ended before there was a model to show.
+    pub(super) page: Option<mpcal_view::Document>,
 }
 
 impl Findings {
@@ -51,6 +53,7 @@ impl Findings {
             explanation: None,
             vacuity: None,
             dot: None,
+            page: None,
         }
     }
 
@@ -104,7 +107,7 @@ impl Findings {
     ///
     /// If no violation was found, the line lists which properties were checked and which were not. After a deadlock, it
     /// explains how to allow deadlocks. After any other violation, the result is empty unless the trace is missing.
-    fn outcome(&self) -> String {
+    pub(super) fn outcome(&self) -> String {
         match &self.report.verdict {
             Verdict::Holds => {}
             Verdict::Violated(_, states) | Verdict::Unmet(_, states, _)

@@ -5,10 +5,12 @@ use std::path::Path;
 use mpcal_check::{Report, SearchOptions, Verdict};
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::Sources;
+use mpcal_view::{Document, Origin};
 
 use super::findings::Findings;
 use super::Verify;
 use crate::cli::files::print;
+use crate::cli::page::{self, Model, Page};
 use crate::cli::{graph, itf, limits, replay, report, Exit, MessageFormat};
 
 /// Prints the report, writes the files that `flags` ask for, and returns the exit status.
@@ -56,12 +58,24 @@ pub(super) fn print_report(
     }
 }
 
+/// Returns the page for `--html`.
+pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model: Model<'_>) -> Document {
+    let page = Page::new(&flags.file, Origin::Verify, sources, model);
+    page.of_search(&findings.report, findings.explanation.as_ref(), &findings.outcome())
+}
+
 fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {
     let fail = |file: &Path, cause: String| report::error(format, Some(file), &cause, None);
     let write = |file: &Path, text: String| std::fs::write(file, text).map_err(|error| fail(file, error.to_string()));
     if let Some(file) = &flags.itf {
         let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
         trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
+    }
+    if let Some(file) = &flags.html {
+        match &findings.page {
+            Some(document) => page::write(file, document, format)?,
+            None => page::write(file, &page(flags, findings, sources, Model::Plain(&|_| None)), format)?,
+        }
     }
     if let Some(file) = &flags.test {
         let test = replay::test(Path::new(&sources.model().path), &findings.report);

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use mpcal_check::{Error, Failure, Progress, SetupError, Specification, SpecificationOptions, Verdict, ViolationWatch};
 use mpcal_compiler::diagnostic::Diagnostic;
+use mpcal_compiler::eval::Program;
 use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
 
@@ -12,6 +13,7 @@ use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
+use crate::cli::page::Model;
 use crate::cli::route::{self, Engine, Refusal};
 use crate::cli::{graph, limits, report, Exit, MessageFormat};
 use crate::Config;
@@ -73,8 +75,7 @@ impl<'r> Run<'r> {
         let code = linked.map(|linked| (linked.code)().map(|code| code.with_text(linked.rust))).transpose();
         let system =
             match code.map_or_else(|error| Ok(Err(error.to_string())), |code| engine.interpreted(compilation, code))? {
-                // `--test` and `--itf` need the real states, so they disable the configuration's `ALIAS`.
-                Ok(system) => system.alias(flags.test.is_none() && flags.itf.is_none()).count_branches(flags.branches),
+                Ok(system) => system.alias(flags.shows_alias()).count_branches(flags.branches),
                 Err(message) => return Ok(self.model_error(&message)),
             };
         let system = system.find_vacuity();
@@ -92,6 +93,9 @@ impl<'r> Run<'r> {
         findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+        if let Some(Ok(program)) = flags.html.as_ref().map(|_| Program::of(compilation)) {
+            findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Archetypes(&program)));
+        }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         Ok(output::deliver(flags, &findings, compilation.sources(), &search, self.format))
@@ -111,7 +115,7 @@ impl<'r> Run<'r> {
         options.limits = search.limits;
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands).describing(&search, false)));
-        options.alias = flags.itf.is_none();
+        options.alias = flags.shows_alias();
         options.is_simulation = flags.simulate;
         options.finds_vacuity = !flags.simulate;
         let system = match Specification::new(compilation, options) {
@@ -157,6 +161,10 @@ impl<'r> Run<'r> {
         findings.shown_warnings = compilation.diagnostics();
         findings.shown_warnings.retain(|d| d.code == "stale-translation");
         findings.is_plain = true;
+        if flags.html.is_some() {
+            let model = Model::Plain(&|action| system.action_span(action));
+            findings.page = Some(output::page(flags, &findings, compilation.sources(), model));
+        }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         deliver(&findings, &search)

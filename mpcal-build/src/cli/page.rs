@@ -1,0 +1,125 @@
+//! The page that `--html` writes and `explore` serves: turns a behaviour of a model into a run of `mpcal-view`.
+//!
+//! A behaviour has only states. For an MPCal model, `processes` repeats each step in the interpreter to find its branches,
+//! reads and writes. For a plain specification, `actions` names each step, and gives a translated algorithm its processes.
+
+mod actions;
+mod listing;
+mod outcome;
+mod processes;
+pub(super) mod tlc;
+mod tlc_value;
+
+use std::path::Path;
+
+use mpcal_check::{Component, State};
+use mpcal_compiler::eval::Program;
+use mpcal_compiler::{Sources, Span};
+use mpcal_view::{Document, Fault, FaultKind, Origin, Run, Step};
+
+use self::actions::Actions;
+use self::listing::Listing;
+use self::processes::Processes;
+use super::{report, Exit, MessageFormat};
+
+/// The model whose behaviour a page shows.
+#[derive(Clone, Copy)]
+pub(super) enum Model<'m> {
+    /// An MPCal model, whose states list the global variables and then the processes.
+    Archetypes(&'m Program),
+    /// A plain specification, with a function that finds the definition of an action such as `Send(1)`.
+    Plain(&'m dyn Fn(&str) -> Option<Span>),
+}
+
+enum Narrator<'m> {
+    Processes(Box<Processes<'m>>),
+    Actions(Actions<'m>),
+}
+
+/// A page under construction.
+pub(super) struct Page<'m> {
+    pub(super) run: Run,
+    listing: Listing<'m>,
+    narrator: Narrator<'m>,
+    /// The last state, which is empty before the first.
+    state: Vec<Component>,
+}
+
+impl<'m> Page<'m> {
+    /// Starts the page of the module `file`. Call it inside [`mpcal_compiler::with_stack`].
+    pub(super) fn new(file: &Path, origin: Origin, sources: &'m Sources, model: Model<'m>) -> Self {
+        let mut run = Run::new(&file.display().to_string(), origin);
+        let listing = Listing::new(sources, &mut run);
+        let narrator = match model {
+            Model::Archetypes(program) => Narrator::Processes(Box::new(Processes::new(program))),
+            Model::Plain(locate) => Narrator::Actions(Actions::new(locate)),
+        };
+        Self { run, listing, narrator, state: Vec::new() }
+    }
+
+    /// Describes the step from the last state to `next`, without taking it. `logged` has its accesses in a step log.
+    pub(super) fn describe(&mut self, next: &State, logged: Option<&[mpcal_values::steps::Access]>) -> Step {
+        let Self { run, listing, state, .. } = self;
+        match &mut self.narrator {
+            Narrator::Processes(processes) => processes.describe(run, listing, state, next, logged),
+            Narrator::Actions(actions) => actions.describe(run, listing, state, next),
+        }
+    }
+
+    /// Takes `step`, which [`describe`](Self::describe) has just returned for `next`. Returns its index.
+    pub(super) fn take(&mut self, step: Step, next: &State) -> usize {
+        let crashed = step.lane.filter(|_| step.is_crash);
+        let index = self.run.push(step);
+        let mut has_ended = false;
+        if let Narrator::Processes(processes) = &mut self.narrator {
+            has_ended = processes.advance(&self.state, next);
+        }
+        if let (Some(lane), Some((process, _))) = (crashed, &next.step) {
+            let mut fault = Fault::new(FaultKind::Crash, format!("{process} crashes"), index);
+            (fault.lanes, fault.end) = (vec![lane], Some(index).filter(|_| !has_ended));
+            self.run.fault(fault);
+        }
+        self.state.clone_from(&next.components);
+        index
+    }
+
+    /// Appends the states of a behaviour.
+    pub(super) fn extend(&mut self, states: &[State]) {
+        for state in states {
+            let step = self.describe(state, None);
+            self.take(step, state);
+        }
+    }
+
+    /// Returns a step of the process `name` at `label` that changes nothing, such as one that the model rejects.
+    pub(super) fn untaken_step(&mut self, name: &str, label: &str) -> Step {
+        match &self.narrator {
+            Narrator::Processes(processes) => processes.untaken_step(&mut self.run, &self.listing, name, label),
+            Narrator::Actions(_) => Step::default(),
+        }
+    }
+
+    /// Returns the variables of the last state as an invariant sees them. For an MPCal model, these are the variables of
+    /// its translation.
+    #[cfg(feature = "explore")]
+    pub(super) fn variables(&self) -> Vec<(String, mpcal_values::Value)> {
+        let value = |component: &Component| match &component.value {
+            mpcal_check::ComponentValue::Value(value) => Some((component.name.clone(), value.clone())),
+            mpcal_check::ComponentValue::Process(..) => None,
+        };
+        match &self.narrator {
+            Narrator::Processes(processes) => processes.translated(&self.state),
+            Narrator::Actions(_) => self.state.iter().filter_map(value).collect(),
+        }
+    }
+
+    /// Returns the first source line that `text` names as `FILE:LINE`.
+    pub(super) fn line_in(&mut self, text: &str) -> Option<mpcal_view::SpanId> {
+        self.listing.line_in(&mut self.run, text)
+    }
+}
+
+/// Writes the page of `document` to `path`.
+pub(super) fn write(path: &Path, document: &Document, format: MessageFormat) -> Result<(), Exit> {
+    std::fs::write(path, document.html()).map_err(|error| report::error(format, Some(path), &error.to_string(), None))
+}

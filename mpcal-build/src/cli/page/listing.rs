@@ -1,0 +1,62 @@
+//! The source files of a page. A file is embedded once a span refers to it.
+
+use std::path::Path;
+
+use mpcal_compiler::{Source, Sources, Span};
+use mpcal_view::{abbreviate, Run, SourceId, SpanId};
+
+use crate::build_script::inputs;
+
+/// The maximum length of a piece of source text in a caption.
+const MAX_EXCERPT: usize = 60;
+
+pub(super) struct Listing<'s> {
+    sources: &'s Sources,
+}
+
+impl<'s> Listing<'s> {
+    /// Creates a listing, and embeds the model's own file.
+    pub(super) fn new(sources: &'s Sources, run: &mut Run) -> Self {
+        embed(run, sources.model());
+        Self { sources }
+    }
+
+    pub(super) fn span(&self, run: &mut Run, span: Span) -> SpanId {
+        let file = self.sources.file(span);
+        let (source, span) = (embed(run, file), file.origin(span));
+        run.span(source, file.line_column(span.start), file.line_column(span.end))
+    }
+
+    /// Returns the text of `span` in one short line.
+    pub(super) fn excerpt(&self, span: Span) -> String {
+        let words: Vec<_> = self.sources.slice(span).split_whitespace().take(MAX_EXCERPT).collect();
+        abbreviate(&words.join(" "), MAX_EXCERPT)
+    }
+
+    /// Returns the first source line that `text` names as `FILE:LINE`.
+    pub(super) fn line_in(&self, run: &mut Run, text: &str) -> Option<SpanId> {
+        let mention = |file: &'s Source| {
+            text.match_indices(&format!("{}:", file.path)).find_map(|(at, prefix)| {
+                let digits = text[at + prefix.len()..].split(|c: char| !c.is_ascii_digit()).next()?;
+                Some((at, digits.parse::<usize>().ok()?, file))
+            })
+        };
+        let (_, number, file) = self.sources.files().filter_map(mention).min_by_key(|(at, ..)| *at)?;
+        let text = user_text(file);
+        let line = text.lines().nth(number.checked_sub(1)?)?;
+        let column = |part: &str| part.chars().count() + 1;
+        let (indentation, source) = (&line[..line.len() - line.trim_start().len()], embed(run, file));
+        Some(run.span(source, (number, column(indentation)), (number, column(line.trim_end()))))
+    }
+}
+
+fn embed(run: &mut Run, file: &Source) -> SourceId {
+    run.source(&file.path, || user_text(file))
+}
+
+/// Returns the text to which the line numbers of `file` refer. That lacks any translation that was made in memory.
+fn user_text(file: &Source) -> String {
+    let is_translated = file.line(file.end().start) != file.text.matches('\n').count() + 1;
+    let on_disk = is_translated.then(|| inputs::read(Path::new(&file.path)).ok()).flatten();
+    on_disk.map_or_else(|| file.text.clone(), |source| source.text)
+}

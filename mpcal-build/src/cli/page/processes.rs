@@ -1,0 +1,241 @@
+//! The steps of an MPCal model, each repeated in the interpreter to find the path that leads to the next state.
+//!
+//! A step whose path is not found still has its process, label and changes, but no branches.
+
+use std::collections::{BTreeMap, HashMap};
+
+use mpcal_check::{Component, ComponentValue, State};
+use mpcal_compiler::eval::{self, Decision, Path, PathFinder, Process, Program, Transition};
+use mpcal_values::Value;
+use mpcal_view::{abbreviate, Access, LaneId, Run, Step, StepKind};
+
+use super::listing::Listing;
+
+/// The names of the labels and boolean parameters that stand for a crash by convention, in lower case.
+const CRASH_NAMES: [&str; 4] = ["crash", "crashed", "fail", "faillabel"];
+
+pub(super) struct Processes<'m> {
+    program: &'m Program,
+    finder: PathFinder<'m>,
+    /// The name, lane and interpreter state of each process, in the order of a state's components.
+    processes: Vec<(String, LaneId, Process)>,
+    /// The paths of the processes from the last state, as far as they have been needed.
+    paths: HashMap<usize, Vec<Path>>,
+    /// The process of the step that was described last, and its state after that step if its path was found.
+    described: Option<(usize, Option<Process>)>,
+}
+
+impl<'m> Processes<'m> {
+    pub(super) fn new(program: &'m Program) -> Self {
+        let finder = PathFinder::new(program);
+        Self { program, finder, processes: Vec::new(), paths: HashMap::new(), described: None }
+    }
+
+    pub(super) fn describe(
+        &mut self,
+        run: &mut Run,
+        listing: &Listing<'_>,
+        before: &[Component],
+        next: &State,
+        logged: Option<&[mpcal_values::steps::Access]>,
+    ) -> Step {
+        if self.processes.is_empty() {
+            let first = self.program.initial().into_iter().flatten().next();
+            for process in first.into_iter().flat_map(|state| state.processes) {
+                let name = name(self.program, &process);
+                self.processes.push((name.clone(), run.lane(name, process.id().cloned(), None), process));
+            }
+        }
+        let actor = next.step.as_ref().and_then(|(name, _)| self.position(name));
+        let mut step = match &next.step {
+            Some((name, label)) => self.untaken_step(run, listing, name, label),
+            None => Step::default(),
+        };
+        step.values = self.values(run, before, &next.components);
+        self.described = actor.map(|actor| (actor, None));
+        let Some(actor) = actor else { return step };
+        let (program, process) = (self.program, &self.processes[actor].2);
+        let script: Option<Vec<_>> = logged.map(|accesses| {
+            let mapped = accesses.iter().filter(|access| program.mapped(process, access).is_some());
+            mapped.filter_map(|access| access.value.clone()).collect()
+        });
+        let (old, new) = (globals(before), globals(&next.components));
+        let paths = self.paths.entry(actor).or_insert_with(|| self.finder.paths(&old, process, script.as_deref()));
+        let target = next.components.get(new.len() + actor).map(|component| &component.value);
+        let fits = |path: &&Path, is_exact: bool| {
+            let (Ok(transition), Some(ComponentValue::Process(label, variables))) = (&path.result, target) else {
+                return false;
+            };
+            let own = || program.variables(&transition.process);
+            transition.process.label() == label
+                && (logged.is_some() || leads_to(transition, &old, &new))
+                && (!is_exact || own().eq(variables.iter().map(|(name, value)| (&**name, value))))
+        };
+        // Generated code may keep other values than the interpreter in variables that are no longer needed.
+        if let Some(path) =
+            [true, false].into_iter().find_map(|is_exact| paths.iter().find(|path| fits(path, is_exact)))
+        {
+            narrate(run, listing, program, path, &mut step);
+            self.described = Some((actor, path.result.as_ref().ok().map(|transition| transition.process.clone())));
+        }
+        if let Some(logged) = logged {
+            let access = |logged| {
+                let mut access = Access::logged(logged)?;
+                access.is_mapped = program.mapped(process, logged).is_some();
+                Some(access)
+            };
+            step.accesses = logged.iter().filter_map(access).collect();
+        }
+        step.is_crash |= next.step.as_ref().is_some_and(|(_, label)| is_crash_name(label));
+        step
+    }
+
+    /// Moves from `before` to `next`, the state that was described last. Returns `true` if the process of that step has
+    /// terminated.
+    pub(super) fn advance(&mut self, before: &[Component], next: &State) -> bool {
+        self.paths.clear();
+        let (actor, after) = self.described.take().unzip();
+        let found = actor.zip(after.flatten()).map(|(actor, after)| {
+            self.processes[actor].2 = after;
+            actor
+        });
+        let offset = self.program.globals().count();
+        for (n, (component, (.., process))) in next.components.iter().skip(offset).zip(&mut self.processes).enumerate()
+        {
+            let is_current = found == Some(n) || before.get(offset + n) == Some(component);
+            if let (false, ComponentValue::Process(label, variables)) = (is_current, &component.value) {
+                let variables: Vec<_> = variables.iter().map(|(name, value)| (&**name, value.clone())).collect();
+                self.program.restore(process, label, &variables);
+            }
+        }
+        actor.is_some_and(|actor| self.processes[actor].2.has_ended())
+    }
+
+    /// Returns the variables of the translation in `state`, which must be the last state.
+    #[cfg(feature = "explore")]
+    pub(super) fn translated(&self, state: &[Component]) -> Vec<(String, Value)> {
+        let processes = self.processes.iter().map(|(.., process)| process.clone()).collect();
+        let state = eval::State { globals: globals(state), processes };
+        self.program.translated(&state.view(), true).into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+
+    fn position(&self, name: &str) -> Option<usize> {
+        self.processes.iter().position(|(own, ..)| own == name)
+    }
+
+    pub(super) fn untaken_step(&self, run: &mut Run, listing: &Listing<'_>, name: &str, label: &str) -> Step {
+        let mut step = Step::default();
+        let actor = self.position(name).map(|actor| &self.processes[actor]);
+        let span = actor.and_then(|(.., process)| match process.label() == label {
+            true => self.finder.current_section(process),
+            false => self.finder.sections(process).find(|(own, _)| *own == label).map(|(_, span)| span),
+        });
+        let span = span.map(|span| listing.span(run, span));
+        (step.lane, step.label) = (actor.map(|(_, lane, _)| *lane), Some(run.label(label, span)));
+        step
+    }
+
+    /// Returns the step from `state` that fails with `message`, which names its process.
+    pub(super) fn failed_step(
+        &self,
+        run: &mut Run,
+        listing: &Listing<'_>,
+        state: &[Component],
+        message: &str,
+    ) -> Option<Step> {
+        let is_named = |(name, ..): &&(String, LaneId, Process)| message.starts_with(&format!("{name} at "));
+        let globals = globals(state);
+        self.processes.iter().filter(is_named).chain(&self.processes).find_map(|(name, _, process)| {
+            let path = self.finder.paths(&globals, process, None).into_iter().find(|path| path.result.is_err())?;
+            let mut step = self.untaken_step(run, listing, name, process.label());
+            narrate(run, listing, self.program, &path, &mut step);
+            // The step does not commit, so its accesses send and receive nothing.
+            step.accesses.retain(|access| access.is_mapped);
+            step.accesses.iter_mut().for_each(|access| (access.is_mapped, access.effect) = (false, None));
+            step.chosen.clear();
+            step.span = path.result.err()?.at.map(|span| listing.span(run, span));
+            (step.kind, step.text) = (Some(StepKind::Failed), Some(message.to_owned()));
+            Some(step)
+        })
+    }
+
+    /// Returns the values of the components that differ between `before` and `after`.
+    fn values(&self, run: &mut Run, before: &[Component], after: &[Component]) -> Vec<(mpcal_view::VariableId, Value)> {
+        let mut values = BTreeMap::new();
+        for (at, component) in after.iter().enumerate().filter(|(at, component)| before.get(*at) != Some(component)) {
+            match &component.value {
+                ComponentValue::Value(value) => _ = values.insert(run.variable(&component.name, None), value.clone()),
+                ComponentValue::Process(label, variables) => {
+                    let lane = self.position(&component.name).map(|actor| self.processes[actor].1);
+                    values.insert(run.variable("pc", lane), Value::Str(label.as_str().into()));
+                    // The variables of a procedure that has returned look as they do in the translation.
+                    if let Some(ComponentValue::Process(_, earlier)) = before.get(at).map(|earlier| &earlier.value) {
+                        values.extend(earlier.iter().map(|(name, _)| (run.variable(name, lane), Value::DEFAULT_INIT)));
+                    }
+                    values.extend(variables.iter().map(|(name, value)| (run.variable(name, lane), value.clone())));
+                }
+            }
+        }
+        values.into_iter().collect()
+    }
+}
+
+/// Adds the branches and accesses of `path` to `step`.
+fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path, step: &mut Step) {
+    for (span, decision) in &path.decisions {
+        let text = match decision {
+            Decision::Condition(at, holds) => format!("{} is {}", listing.excerpt(*at), Value::Bool(*holds)),
+            Decision::Either(chosen, count) => format!("either: branch {} of {count}", chosen + 1),
+            Decision::With(name, value) => {
+                step.chosen.push(value.clone());
+                format!("with {name} = {}", abbreviate(value, 80))
+            }
+            _ => continue,
+        };
+        step.branches.push((listing.span(run, *span), text));
+    }
+    for own in &path.accesses {
+        let mut access = Access::new(own.is_write, &own.parameter, own.indices.clone(), own.value.clone());
+        let global = own.global.as_ref().and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));
+        access.effect = global.map(|(name, value)| (run.variable(name, None), value.clone()));
+        access.is_mapped = own.is_mapped;
+        step.accesses.push(access);
+        step.is_crash |=
+            !own.is_write && own.value == Value::Bool(true) && (own.is_crash || is_crash_name(&own.parameter));
+    }
+}
+
+fn is_crash_name(name: &str) -> bool {
+    CRASH_NAMES.iter().any(|known| name.eq_ignore_ascii_case(known))
+}
+
+fn globals(state: &[Component]) -> Vec<Value> {
+    let value = |component: &Component| match &component.value {
+        ComponentValue::Value(value) => Some(value.clone()),
+        ComponentValue::Process(..) => None,
+    };
+    state.iter().filter_map(value).collect()
+}
+
+/// Returns `true` if `transition` changes the global variables from `old` to `new`.
+fn leads_to(transition: &Transition, old: &[Value], new: &[Value]) -> bool {
+    let written = |at: u16| transition.globals.iter().find(|(own, _)| *own == at).map(|(_, value)| value);
+    (0..).zip(old.iter().zip(new)).all(|(at, (old, new))| written(at).unwrap_or(old) == new)
+}
+
+/// Returns the name of a process as the checker shows it, such as `Client(1)`.
+pub(super) fn name(program: &Program, process: &Process) -> String {
+    let archetype = program.archetype(process);
+    process.id().map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
+}
+
+/// Converts a state of the interpreter to the components that the checker shows.
+pub(super) fn components(program: &Program, state: &eval::State) -> Vec<Component> {
+    let globals = program.globals().zip(&state.globals);
+    let globals = globals.map(|(name, value)| (name.to_owned(), ComponentValue::Value(value.clone())));
+    let processes = state.processes.iter().map(|process| {
+        let variables = program.variables(process).map(|(name, value)| (name.to_owned(), value.clone())).collect();
+        (name(program, process), ComponentValue::Process(process.label().to_owned(), variables))
+    });
+    globals.chain(processes).map(|(name, value)| Component { name, value }).collect()
+}

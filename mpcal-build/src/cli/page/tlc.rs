@@ -1,0 +1,130 @@
+//! The page of a TLC run, for `tlc --html` and `explain-trace --html`.
+//!
+//! TLC prints the states of a model's translation. The interpreter follows them step by step, so the page has the same
+//! processes and branches as that of `verify`. If it cannot, the page shows the translation as a plain specification.
+
+use std::path::Path;
+
+use mpcal_check::{Component, ComponentValue, Explanation, State};
+use mpcal_compiler::counterexample::{self, Behaviour, Origins, Verdict};
+use mpcal_compiler::eval::{self, Program};
+use mpcal_compiler::{with_stack, Compilation, Source, Sources, Span};
+use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
+
+use super::{processes, tlc_value, Model, Page};
+use crate::cli::{report, Exit, MessageFormat};
+use crate::Config;
+
+/// Writes the page for TLC's `output` on the module `file` to `path`.
+pub(in crate::cli) fn write(
+    path: &Path,
+    file: &Path,
+    output: &str,
+    config: &Config,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    let unreadable = |error| report::file_error(format, &error);
+    let (compilation, source) =
+        (config.compilation(file).map_err(unreadable)?, config.source(file).map_err(unreadable)?);
+    let behaviour = counterexample::behaviour(output);
+    let document = with_stack(|| {
+        let (printed, outcome) = (states(&behaviour), outcome(&behaviour, output));
+        of_model(file, &compilation, &printed, outcome.clone()).unwrap_or_else(|| {
+            let spec = config.spec_compilation(source, None, true);
+            let locate = |action: &str| locate(spec.sources(), action);
+            let mut page = Page::new(file, Origin::Tlc, spec.sources(), Model::Plain(&locate));
+            page.extend(&printed);
+            page.run.finish(outcome)
+        })
+    });
+    super::write(path, &document, format)
+}
+
+/// Parses the values of TLC's states.
+fn states(behaviour: &Behaviour) -> Vec<State> {
+    let component = |(name, text): &(String, String)| Component {
+        name: name.clone(),
+        value: ComponentValue::Value(tlc_value::parse(text)),
+    };
+    let state = |(at, state): (usize, &counterexample::PrintedState)| State {
+        step: (at > 0).then(|| (String::new(), state.action.clone())),
+        components: state.values.iter().map(component).collect(),
+    };
+    behaviour.states.iter().enumerate().map(state).collect()
+}
+
+fn outcome(behaviour: &Behaviour, output: &str) -> Outcome {
+    let text = behaviour.errors.join("\n");
+    let kind = match text.lines().next() {
+        None if counterexample::explain(output, &Origins::default(), &Source::new("", "")) == Verdict::Fine => {
+            return Outcome::new(OutcomeKind::Ok, "TLC found no error");
+        }
+        None => return Outcome::new(OutcomeKind::Incomplete, "TLC's output ends before its verdict"),
+        Some(_) if behaviour.cycle.is_some() => OutcomeKind::Liveness,
+        Some(first) if first.starts_with("Invariant ") => OutcomeKind::Invariant,
+        Some(first) if first.starts_with("Action property ") => OutcomeKind::Property,
+        Some(first) if first.starts_with("Deadlock ") => OutcomeKind::Deadlock,
+        Some(_) if text.contains("Assert") => OutcomeKind::Assertion,
+        Some(_) => OutcomeKind::Error,
+    };
+    let mut outcome = Outcome::new(kind, &text);
+    outcome.cycle = behaviour.cycle;
+    outcome
+}
+
+/// Returns the page in terms of the MPCal model, or `None` if the interpreter cannot follow the `printed` states.
+fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outcome: Outcome) -> Option<Document> {
+    let program = Program::of(compilation).ok()?;
+    let (first, rest) = printed.split_first()?;
+    let mut state = program.initial().ok()?.into_iter().find(|state| agrees(&program, state, first))?;
+    let mut page = Page::new(file, Origin::Tlc, compilation.sources(), Model::Archetypes(&program));
+    page.extend(&[State { step: None, components: processes::components(&program, &state) }]);
+    for next in rest {
+        let action = next.step.as_ref().and_then(|(_, action)| action.split([' ', '(']).next()).unwrap_or_default();
+        let label = compilation.origins().and_then(|origins| origins.labels.get(action)).map(|origin| &origin.label);
+        let mut actors: Vec<_> = state.processes.iter().enumerate().collect();
+        actors.sort_by_key(|(_, process)| label.is_none_or(|label| label != process.label()));
+        let (actor, after) = actors.into_iter().find_map(|(n, process)| {
+            let mut successors = program.run(&state.globals, process).ways.into_iter().map(|transition| {
+                let mut after = state.clone();
+                transition.globals.into_iter().for_each(|(at, value)| after.globals[usize::from(at)] = value);
+                after.processes[n] = transition.process;
+                after
+            });
+            Some((process, successors.find(|after| agrees(&program, after, next))?))
+        })?;
+        let step = Some((processes::name(&program, actor), actor.label().to_owned()));
+        page.extend(&[State { step, components: processes::components(&program, &after) }]);
+        state = after;
+    }
+    let summary = outcome.summary.clone();
+    if matches!(outcome.kind, OutcomeKind::Assertion | OutcomeKind::Error) {
+        page.append_failed_step(&summary, &mut outcome);
+    }
+    let invariant = summary.strip_prefix("Invariant ").and_then(|rest| rest.split(' ').next());
+    if let Some(explanation) = invariant.and_then(|name| program.explain(name, &state.view())) {
+        page.explain(&Explanation::new(explanation, compilation.sources()), &mut outcome);
+    }
+    Some(page.run.finish(outcome))
+}
+
+/// Returns `true` if the translation's variables in `state` have the values that TLC has printed.
+fn agrees(program: &Program, state: &eval::State, printed: &State) -> bool {
+    let value = |name: &str| printed.components.iter().find(|own| own.name == name).map(|own| &own.value);
+    // An `ALIAS` can hide variables, and then the state is unknown.
+    program.globals().all(|name| value(name).is_some())
+        && program
+            .translated(&state.view(), true)
+            .into_iter()
+            .all(|(name, own)| value(name).is_none_or(|printed| *printed == ComponentValue::Value(own)))
+}
+
+/// Returns the span in an action such as `Send line 7, col 1 to line 9, col 20 of module M`.
+fn locate(sources: &Sources, action: &str) -> Option<Span> {
+    let (range, module) = action.rsplit_once(" of module ")?;
+    let file = sources.files().find(|file| file.file_name().strip_suffix(".tla") == Some(module))?;
+    let numbers = range.rsplit([' ', ',']).filter_map(|word| word.parse::<usize>().ok());
+    let [end_column, end_line, column, line] = numbers.take(4).collect::<Vec<_>>()[..] else { return None };
+    let start = file.from_utf16(line.checked_sub(1)?, column.checked_sub(1)?);
+    Some(Span { start, end: file.from_utf16(end_line.checked_sub(1)?, end_column) })
+}

@@ -1,0 +1,288 @@
+//! Tests of the run documents that `--html` and a failed simulation write.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::Write;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use mpcal_check::simulation::{Fault, Faults};
+use mpcal_runtime::host::Listener;
+use mpcal_runtime::resource::MailboxConfig;
+use mpcal_runtime::value::Value;
+use mpcal_runtime::Error;
+use mpcal_tests::page::{list, Page};
+use mpcal_tests::recorded::{log_of, write, StepSpec};
+use mpcal_tests::{pair, text};
+use mpcal_view::{Json, Origin, Outcome, OutcomeKind, Run, Step};
+use serde_json::json;
+use tempfile::TempDir;
+
+/// Creates a directory with the module `m`, which has the text `body`, and its configuration.
+pub fn module(body: &str, configuration: &str) -> TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    let text = format!("---- MODULE m ----\nEXTENDS Integers, Sequences, FiniteSets, Bags, TLC\n{body}\n====\n");
+    fs::write(directory.path().join("m.tla"), text).unwrap();
+    fs::write(directory.path().join("m.cfg"), configuration).unwrap();
+    directory
+}
+
+/// Runs a command with `--html` and the standard input `input`, and returns its page and its output.
+fn page(directory: &TempDir, arguments: &str, input: &str) -> (Page, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args(arguments.split(' ')).args(["--html", "m.html"]).current_dir(directory.path());
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    let (output, path) = (text(&child.wait_with_output().unwrap()), directory.path().join("m.html"));
+    assert!(path.exists(), "{output}");
+    (Page::read(&path), output)
+}
+
+/// A model in which a client sends a request, and the invariant fails once the server has received it.
+const PING: &str = r#"(* --mpcal m {
+  import LossyLink;
+  archetype Client(ref net[_]) { ask: net[2] := [type |-> "ping", n |-> 1]; }
+  archetype Server(ref net[_], ref seen) {
+    serve:
+      with (m = net[self]) {
+        either { await m.n = 0; } or { if (m.n > 0) { seen := m.n; } else { seen := -1; }; };
+      };
+    rest: skip;
+  }
+  variables net = [n \in 1..2 |-> <<>>], seen = 0, losses = 1;
+  process (client = 1) == instance Client(ref net[_]) mapping net[_] via LossyLink(ref losses);
+  process (server = 2) == instance Server(ref net[_], ref seen) mapping net[_] via LossyLink(ref losses);
+} *)
+Unseen == losses >= 0 /\ \A n \in 1..2 : seen # n"#;
+
+#[test]
+fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
+    let directory = module(PING, "INVARIANT Unseen CHECK_DEADLOCK FALSE");
+    for (command, input) in [("verify m.tla", ""), ("walk m.tla", "1\n1\n")] {
+        let (page, _) = page(&directory, command, input);
+        assert_eq!(page.steps(), ["Client(1) ask", "Server(2) serve"]);
+        assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
+        assert_eq!(page.values("seen"), [0, 0, 1]);
+        let step = &page.0["steps"][2];
+        let branches: Vec<_> = list(&step["branches"]).iter().map(|own| own["text"].clone()).collect();
+        assert_eq!(branches, ["either: branch 2 of 2", "m.n > 0 is TRUE"]);
+        assert!(page.text(&step["branches"][0]["span"]).starts_with("if (m.n > 0)"));
+        assert!(page.text(&step["branches"][1]["span"]).starts_with("seen := m.n"));
+        let section = page.text(&page.0["labels"][1]["span"]);
+        assert!(section.starts_with("serve: with") && section.contains("-1") && !section.contains("rest"), "{section}");
+        let reasons = list(&page.0["outcome"]["explanation"]);
+        assert_eq!(page.text(&reasons.last().unwrap()["span"]), "seen # n");
+        assert!(reasons.iter().any(|reason| list(&reason["bindings"]).contains(&json!(["n", 1]))));
+    }
+    let (page, _) = page(&directory, "verify --as-tla m.tla", "");
+    assert_eq!(page.messages(), ["Process 1 -> Process 2: ping n=1"]);
+}
+
+#[test]
+fn a_lost_message_is_marked() {
+    let (page, _) = page(&module(PING, ""), "verify m.tla", "");
+    assert_eq!(page.0["outcome"]["kind"], "deadlock");
+    assert_eq!(page.messages(), ["Client(1) -x Server(2): ping n=1"]);
+}
+
+#[test]
+fn arrows_are_found_in_every_kind_of_mailbox() {
+    let record = r#"[type |-> "go"]"#;
+    for (initial, read, write, message, label) in [
+        ("<<>>", "await $variable # <<>>; with (m = Head($variable)) { $variable := Tail($variable); yield m; };",
+         "yield Append($variable, $value);", "1", "1"),
+        ("{}", r"with (m \in $variable) { $variable := $variable \ {m}; yield m; };",
+         r"yield $variable \cup {$value};", "<<7, 8>>", "<<7, 8>>"),
+        ("{}", r"with (m \in $variable) { yield m; };", r"yield $variable \cup {$value};", record, "go"),
+        ("EmptyBag", r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
+         "yield $variable (+) SetToBag({$value});", "3", "3"),
+        ("EmptyBag", r"with (m \in BagToSet($variable)) { $variable := $variable (-) SetToBag({m}); yield m; };",
+         "yield $variable (+) SetToBag({$value});", record, "go"),
+        ("[queue |-> <<>>, up |-> TRUE]",
+         "await $variable.queue # <<>>; with (m = Head($variable.queue)) { $variable.queue := Tail($variable.queue); yield m; };",
+         "yield [$variable EXCEPT !.queue = Append(@, $value)];", record, "go"),
+    ] {
+        let model = format!(
+            "(* --mpcal m {{
+               mapping macro Box {{ read {{ {read} }} write {{ {write} }} }}
+               archetype A(ref net[_], ref log) {{ put: net[2] := {message}; log := Append(log, {message}); }}
+               archetype B(ref net[_]) variables got; {{ get: got := net[self]; stop: await FALSE; }}
+               variables net = [n \\in 1..2 |-> {initial}], log = <<>>;
+               process (a = 1) == instance A(ref net[_], ref log) mapping net[_] via Box;
+               process (b = 2) == instance B(ref net[_]) mapping net[_] via Box;
+             }} *)"
+        );
+        let (page, _) = page(&module(&model, ""), "verify m.tla", "");
+        assert_eq!(page.messages(), [format!("A(1) -> B(2): {label}")], "{initial} {read}");
+    }
+}
+
+#[test]
+fn a_broadcast_has_an_arrow_for_each_receiver_and_a_crash_is_marked() {
+    let model = r#"(* --mpcal m {
+      import LossyLink, LossyBroadcast, Crash;
+      archetype A(ref all, ref down) { tell: all := [n \in 2..4 |-> "hi"]; halt: await down; }
+      archetype B(ref net[_]) variables got; { get: got := net[self]; }
+      variables net = [n \in 1..4 |-> <<>>], down = FALSE, faults = 2;
+      process (a = 1) == instance A(ref net, ref down)
+        mapping net via LossyBroadcast(ref faults) mapping down via Crash(ref faults);
+      process (b \in 2..4) == instance B(ref net[_]) mapping net[_] via LossyLink(ref faults);
+    } *)
+    Never == ~(down /\ pc[2] = "Done" /\ net[3] # <<>> /\ net[4] = <<>> /\ pc[4] # "Done")"#;
+    let (page, _) = page(&module(model, "INVARIANT Never CHECK_DEADLOCK FALSE"), "verify m.tla", "");
+    let mut messages = page.messages();
+    messages.sort();
+    assert_eq!(messages, ["A(1) -> B(2): hi", "A(1) -x B(4): hi", "A(1) .. B(3): hi"]);
+    assert_eq!(list(&page.0["faults"]).iter().map(|fault| &fault["text"]).collect::<Vec<_>>(), ["A(1) crashes"]);
+}
+
+#[test]
+fn a_failed_assertion_names_its_process() {
+    let model = r"(* --mpcal m { archetype W() { check: assert self < 2; } process (w \in 1..2) == instance W(); } *)";
+    let (page, output) = page(&module(model, ""), "verify m.tla", "");
+    assert!(output.contains("W(2) at check: m.tla:3: assertion failed"), "{output}");
+    assert_eq!(page.steps(), ["W(2) check (failed)"]);
+    assert_eq!(page.text(&page.0["outcome"]["span"]), "self < 2");
+}
+
+pub const CLOCK: &str = "VARIABLE hour
+Tick == hour' = (hour + 1) % 3
+Spec == hour = 0 /\\ [][Tick]_hour /\\ WF_hour(Tick)
+Stops == <>[](hour = 0)";
+
+#[test]
+fn a_plain_specification_has_a_timeline_with_its_cycle() {
+    let directory = module(CLOCK, "SPECIFICATION Spec PROPERTY Stops");
+    let (cycle, _) = page(&directory, "verify m.tla", "");
+    let (hours, start) = (cycle.values("hour"), cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize);
+    assert!(list(&cycle.0["lanes"]).is_empty() && hours.len() == start + 4 && hours.last() == hours.get(start));
+    assert!(cycle.text(&cycle.0["labels"][0]["span"]).contains("hour' = (hour + 1) % 3"));
+    fs::write(directory.path().join("m.cfg"), "SPECIFICATION Spec").unwrap();
+    assert_eq!(page(&directory, "verify m.tla", "").0 .0["outcome"]["kind"], "ok");
+}
+
+#[test]
+fn tlcs_counterexample_is_shown_in_terms_of_the_model() {
+    let state = |net: &str, seen: u8, [client, server]: [&str; 2]| {
+        format!("/\\ net = {net}\n/\\ seen = {seen}\n/\\ losses = 1\n/\\ pc = <<\"{client}\", \"{server}\">>\n\n")
+    };
+    let output = format!(
+        "Error: Invariant Unseen is violated.\nState 1: <Initial predicate>\n{}State 2: <ask line 1>\n{}State 3: <serve line 1>\n{}",
+        state("<<<<>>, <<>>>>", 0, ["ask", "serve"]),
+        state("<< <<>>,\n   (1 :> <<[type |-> \"ping\", n |-> 1]>>) >>", 0, ["Done", "serve"]),
+        state("<<<<>>, <<>>>>", 1, ["Done", "rest"]),
+    );
+    let directory = module(PING, "INVARIANT Unseen");
+    let (followed, _) = page(&directory, "explain-trace m.tla", &output);
+    assert_eq!(followed.messages(), ["Client(1) -> Server(2): ping n=1"]);
+    assert!(!list(&followed.0["outcome"]["explanation"]).is_empty());
+    // The model cannot reach these states, so the page shows them as TLC has printed them.
+    let (foreign, _) = page(&directory, "explain-trace m.tla", &output.replace("seen = 1", "seen = 1..2"));
+    assert_eq!(foreign.values("seen"), [json!(0), json!(0), json!({ "set": [1, 2] })]);
+}
+
+#[test]
+fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
+    let directory = module(PING, "");
+    let message = Value::record([("type", Value::Str("ping".into())), ("n", Value::Int(1))]);
+    let none = Value::Seq([].into_iter().collect());
+    let steps = |seen: i64| -> Vec<StepSpec> {
+        let serve =
+            vec![("net", false, Value::Int(2), message.clone()), ("seen", true, none.clone(), Value::Int(seen))];
+        let ask = vec![("net", true, Value::Int(2), message.clone())];
+        vec![("Client", 1, "ask", ask), ("Server", 2, "serve", serve), ("Server", 2, "rest", Vec::new())]
+    };
+    write(&directory.path().join("1.steps"), &log_of(&steps(1)));
+    for command in ["trace show 1.steps", "trace check m.tla 1.steps"] {
+        let (page, _) = page(&directory, command, "");
+        assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
+        assert_eq!(list(&page.0["steps"][2]["branches"]).len(), if command.contains("check") { 2 } else { 0 });
+    }
+    write(&directory.path().join("1.steps"), &log_of(&steps(5)));
+    let (page, _) = page(&directory, "trace check m.tla 1.steps", "");
+    assert_eq!(page.steps(), ["Client(1) ask", "Server(2) serve (rejected)", "Server(2) rest (unchecked)"]);
+    assert!(page.0["outcome"]["step"] == 2 && page.0["steps"][2]["text"].as_str().unwrap().contains("seen"));
+}
+
+/// The browser tests open the page that this test leaves in the target directory.
+#[test]
+fn a_failed_simulation_writes_a_page() {
+    let (address, second) = (SocketAddr::from(([10, 0, 0, 1], 7000)), Duration::from_secs(1));
+    let report = crate::faults::report(|mut simulation| {
+        simulation.node("sender", move || async move {
+            for number in 1..=4 {
+                let (links, mut node) = pair::sender(address, number, number, &MailboxConfig::default());
+                node.join().await?;
+                links.flushed().await;
+                tokio::time::sleep(2 * second).await;
+            }
+            Ok::<_, Error>(())
+        });
+        simulation.node("receiver", move || async move {
+            let listener = Listener::bind(address).await.unwrap();
+            let mut receiver = pair::receiver_with(listener, &BTreeMap::new(), &MailboxConfig::default());
+            receiver.node.join().await.map(drop)
+        });
+        simulation.faults(Faults::none()).partition(3 * second / 2, ["sender"], second);
+        simulation.fault(10 * second, Fault::Kill("receiver".to_owned(), second));
+        simulation.run(|world| async move {
+            world.healed().await;
+            Err::<(), _>("the receiver has forgotten its numbers")
+        })
+    });
+    let path = report.lines().find_map(|line| line.strip_prefix("to see the run, open ")).expect(&report);
+    assert!(report.lines().count() < 20, "{report}");
+    fs::copy(path, Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulation.html")).unwrap();
+    let page = Page::read(Path::new(path));
+    assert_eq!(page.messages(), [1, 2, 3, 4].map(|number| format!("Sender(0) -> Receiver(1): {number}")));
+    let faults = list(&page.0["faults"]).iter().map(|own| json!([own["kind"], own["lanes"], own["end"].is_u64()]));
+    assert_eq!(faults.collect::<Vec<_>>(), [json!(["partition", [0], true]), json!(["crash", [1], true])]);
+    assert_eq!(page.0["outcome"]["summary"], "the receiver has forgotten its numbers");
+}
+
+fn page_of_values(title: &str, values: &[Value]) -> String {
+    let mut run = Run::new(title, Origin::Verify);
+    let variable = run.variable("x", None);
+    for value in values {
+        let mut step = Step::default();
+        step.values.push((variable, value.clone()));
+        run.push(step);
+    }
+    run.finish(Outcome::new(OutcomeKind::Ok, title)).html()
+}
+
+#[test]
+fn text_cannot_become_markup() {
+    let hostile = "</script></title><!--<script>&amp;\u{2028}\0\"";
+    let html = page_of_values(hostile, &[Value::Str(hostile.into())]);
+    let count = |text: &str| html.to_lowercase().matches(text).count();
+    assert_eq!([count("</script"), count("</title"), count("</style"), count("<!--"), count("\r")], [2, 1, 1, 0, 0]);
+    assert!(html.contains("content=\"default-src 'none'; script-src 'sha256-") && !html.contains("connect-src"));
+    assert_eq!(Page::parse(&html).values("x"), [hostile]);
+}
+
+fn random_value(random: &mut fastrand::Rng, depth: u8) -> Value {
+    let (kind, length) = (if depth == 0 { 0 } else { depth % 3 + random.u8(..12) / 11 + 1 }, random.usize(..7));
+    let mut inner = || random_value(random, depth.saturating_sub(1));
+    match kind {
+        1 => Value::Set((0..length).map(|_| inner()).collect()),
+        2 => Value::Seq((0..length).map(|_| inner()).collect()),
+        3 => Value::function((0..length as i64).map(|key| (Value::Int(key * key % 5), inner())).collect()),
+        _ => Value::Int([0, 1, i64::MAX][random.usize(..3)]),
+    }
+}
+
+#[test]
+fn changes_rebuild_every_state_and_grow_with_the_steps() {
+    let mut random = fastrand::Rng::with_seed(1);
+    let values: Vec<_> = (0..400).map(|n| random_value(&mut random, (n / 100 + 1) as u8)).collect();
+    let expected: Vec<_> = values.iter().map(|value| json!(Json(value.clone()))).collect();
+    assert!(Page::parse(&page_of_values("", &values)).values("x") == expected);
+
+    // A queue of 200 items gains one and loses one in each step.
+    let queues: Vec<_> = (0..200).map(|n| Value::Seq((n..n + 200).map(Value::Int).collect())).collect();
+    let growth = page_of_values("", &queues).len() - page_of_values("", &queues[..1]).len();
+    assert!(growth < 200 * 60, "{growth}");
+}
