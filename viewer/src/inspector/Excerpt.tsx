@@ -1,0 +1,74 @@
+// Numbered lines of a source file, with marked spans. The reader can unfold the lines around and between them.
+
+import { useState } from 'preact/hooks';
+
+import type { Span } from '../run/document';
+import type { Sources } from '../run/sources';
+import { shorten } from '../run/value';
+import { highlight } from './highlight';
+
+export interface Marker {
+    span: Span;
+    kind: 'taken' | 'culprit';
+    note?: string;
+}
+
+/** The first and the last line of a range. */
+export type Range = [first: number, last: number];
+
+const UNFOLD_LINES = 25;
+const MAX_RANGE_LINES = 120;
+
+export function Excerpt({ sources, source, ranges, markers }: { sources: Sources; source: number; ranges: Range[]; markers: Marker[] }) {
+    const [unfolded, setUnfolded] = useState<Range[]>([]);
+    const lines = sources.lines(source);
+    const shown = new Set<number>();
+    for (const [first, last] of [...ranges, ...unfolded]) {
+        for (let line = Math.max(1, first); line <= Math.min(last, lines.length, first + MAX_RANGE_LINES); line += 1) shown.add(line);
+    }
+    const numbers = [...shown].sort((a, b) => a - b);
+    const text = (line: number) => lines[line - 1] ?? '';
+    const indentation = Math.min(...numbers.map((line) => /[^ ]/.exec(text(line))?.index ?? Infinity));
+    const unfold = (range: Range, label: string) => (
+        <button class="link" onClick={() => setUnfolded([...unfolded, range])}>
+            {label}
+        </button>
+    );
+    const [top = 1, bottom = lines.length] = [numbers[0], numbers.at(-1)];
+
+    const row = (line: number, position: number) => {
+        const covering = markers.filter(({ span }) => span[0] === source && span[1] <= line && line <= span[3]);
+        const kind = covering.some((marker) => marker.kind === 'culprit') ? 'culprit' : covering.length > 0 ? 'taken' : '';
+        const notes = new Set(covering.flatMap(({ span, note }) => (note && span[1] === line ? [note] : [])));
+        const skipped = line - (numbers[position - 1] ?? line - 1) - 1;
+        return (
+            <>
+                {skipped > 0 && <div class="fold">{unfold([line - skipped, line], `⋯ ${skipped} ${skipped === 1 ? 'line' : 'lines'}`)}</div>}
+                <div class={`code ${kind}`} data-depth={Math.min(covering.length, 3)}>
+                    <span class="number">{line}</span>
+                    <code>
+                        {highlight(text(line).slice(indentation))}
+                        {[...notes].map((note) => (
+                            <span class="note" title={shorten(note, 2000)}>
+                                {shorten(note, 60)}
+                            </span>
+                        ))}
+                    </code>
+                </div>
+            </>
+        );
+    };
+
+    return (
+        <figure class="excerpt">
+            <figcaption>
+                <span>
+                    {sources.name(source)}:{top}
+                </span>
+                {top > 1 && unfold([top - UNFOLD_LINES, top], 'more above')}
+                {bottom < lines.length && unfold([bottom, bottom + UNFOLD_LINES], 'more below')}
+            </figcaption>
+            {numbers.map(row)}
+        </figure>
+    );
+}

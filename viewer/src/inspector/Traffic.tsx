@@ -1,0 +1,43 @@
+// The messages that a step receives, sends and loses, with links to their other ends.
+
+import type { Message } from '../run/document';
+import type { Run } from '../run/run';
+import { printable } from '../run/value';
+import { Limited } from './Limited';
+import { Tree } from './Tree';
+
+export function Traffic({ run, step, select }: { run: Run; step: number; select: (step: number) => void }) {
+    const link = (verb: string, target: number) => (
+        <button class="link" onClick={() => select(target)}>
+            {verb} in step {target + 1}
+        </button>
+    );
+    const otherEnd = ({ sent, received, lost }: Message) => {
+        if (sent !== step) return sent === undefined ? 'sender unknown' : link('sent', sent);
+        if (received !== undefined) return link('received', received);
+        return lost === undefined ? 'not received' : lost === step ? 'lost' : link('lost', lost);
+    };
+    const messages = run.messagesAt(step);
+    const entry = (position: number) => {
+        const message = messages[position];
+        if (!message) return null;
+        const isSent = message.sent === step;
+        const peer = run.laneName(isSent ? message.to : message.from);
+        return (
+            <li>
+                {isSent ? 'Sends' : message.received === step ? 'Receives' : 'Loses'} <code>{printable(message.label)}</code>
+                {peer !== undefined && ` ${isSent ? 'to' : 'from'} ${peer}`} ({otherEnd(message)})
+                {message.value !== undefined && (
+                    <ul class="tree">
+                        <Tree name={message.channel ?? ''} value={message.value} />
+                    </ul>
+                )}
+            </li>
+        );
+    };
+    return (
+        <ul class="traffic">
+            <Limited count={messages.length} item={entry} />
+        </ul>
+    );
+}

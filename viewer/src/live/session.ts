@@ -1,0 +1,79 @@
+// The connection to `mpcal-build explore`, which serves the page and computes its steps.
+
+import { useEffect, useRef, useState } from 'preact/hooks';
+
+import type { Live, RunDocument, Value } from '../run/document';
+import { Run } from '../run/run';
+
+export type Evaluation = { value: Value } | { error: string };
+
+export interface Session {
+    live: Live;
+    /** The reason why the last request failed. */
+    problem?: string;
+    take: (choice: number) => void;
+    /** Discards the steps after `step`. */
+    back: (step: number) => void;
+    undo: () => void;
+    evaluate: (step: number, expression: string) => Promise<Evaluation>;
+}
+
+const POLL_INTERVAL_MS = 500;
+const UNREACHABLE = 'The server does not answer. Is `mpcal-build explore` still running?';
+
+async function call<T>(request: object): Promise<T | { error: string }> {
+    const token = new URLSearchParams(location.search).get('token') ?? '';
+    try {
+        const headers = { 'Content-Type': 'application/json', 'X-Mpcal-Token': token };
+        const response = await fetch('/api', { method: 'POST', headers, body: JSON.stringify(request) });
+        return (await response.json()) as T | { error: string };
+    } catch {
+        return { error: UNREACHABLE };
+    }
+}
+
+/** Returns the session of a live run, or `undefined` for a saved one, which never uses the network. */
+export function useSession(run: Run, replace: (run: Run) => void): Session | undefined {
+    const { live } = run.document;
+    const [problem, setProblem] = useState<string>();
+    const revision = useRef(live?.revision);
+
+    const send = async (request: { op: string; choice?: number; step?: number }, basis: number | undefined) => {
+        const reply = await call<RunDocument | { unchanged: true }>({ ...request, revision: basis });
+        // A reply that another one has overtaken is out of date. If it was not, the next poll repeats it.
+        if (basis !== revision.current) return;
+        if ('error' in reply) {
+            setProblem(reply.error);
+        } else if ('unchanged' in reply) {
+            setProblem((previous) => (previous === UNREACHABLE ? undefined : previous));
+        } else {
+            revision.current = reply.live?.revision;
+            setProblem(undefined);
+            replace(new Run(reply));
+        }
+    };
+
+    useEffect(() => {
+        if (!live) return undefined;
+        let isPolling = false;
+        const timer = setInterval(() => {
+            if (isPolling) return;
+            isPolling = true;
+            void send({ op: 'poll' }, revision.current).finally(() => (isPolling = false));
+        }, POLL_INTERVAL_MS);
+        return () => clearInterval(timer);
+    }, []);
+
+    if (!live) return undefined;
+    const back = (step: number) => void send({ op: 'back', step }, live.revision);
+    return {
+        live,
+        problem,
+        take: (choice) => void send({ op: 'take', choice }, live.revision),
+        back,
+        undo: () => {
+            if (run.steps.length > 0) back(run.steps.length - 2);
+        },
+        evaluate: (step, expression) => call<Evaluation>({ op: 'evaluate', step, expression }),
+    };
+}

@@ -1,0 +1,63 @@
+// The steps and lanes that pass the reader's filters, and their places in the diagram.
+
+import type { Run } from './run';
+
+/** The names of the processes and variables to show. An empty list shows all. */
+export interface Filter {
+    processes: string[];
+    variables: string[];
+}
+
+export class FilteredRun {
+    /** The step in each row. */
+    readonly rows: number[] = [];
+    /** The lane in each column. */
+    readonly columns: number[];
+    private readonly columnOfLane: Map<number, number>;
+    private readonly rowOfStep: Float64Array;
+    private readonly variableNames: Set<string>;
+
+    constructor(
+        readonly run: Run,
+        filter: Filter,
+    ) {
+        const processes = new Set(filter.processes);
+        this.variableNames = new Set(filter.variables);
+        this.columns = run.lanes.flatMap(({ name }, lane) => (processes.size === 0 || processes.has(name) ? [lane] : []));
+        this.columnOfLane = new Map(this.columns.map((lane, column) => [lane, column]));
+        this.rowOfStep = new Float64Array(run.steps.length);
+        for (const [index, { lane, changes }] of run.steps.entries()) {
+            const hasLane = lane === undefined || this.columnOfLane.has(lane);
+            const hasVariable = this.variableNames.size === 0 || changes?.some(([variable]) => this.showsVariable(variable));
+            const isShown = index === 0 || (hasLane && hasVariable);
+            this.rowOfStep[index] = isShown ? this.rows.push(index) - 1 : this.rows.length - 0.5;
+        }
+    }
+
+    get filtersVariables(): boolean {
+        return this.variableNames.size > 0;
+    }
+
+    /** Returns a step's row. A hidden step lies halfway between two rows. */
+    row(step: number): number {
+        return this.rowOfStep[step] ?? this.rows.length - 0.5;
+    }
+
+    column(lane: number | undefined): number | undefined {
+        return lane === undefined ? undefined : this.columnOfLane.get(lane);
+    }
+
+    showsStep(step: number): boolean {
+        return Number.isInteger(this.row(step));
+    }
+
+    showsVariable(variable: number): boolean {
+        return !this.filtersVariables || this.variableNames.has(this.run.variables[variable]?.name ?? '');
+    }
+
+    /** Returns the step that is `distance` rows after `step`, or the nearest one that exists. */
+    move(step: number, distance: number): number {
+        const row = (distance > 0 ? Math.floor : Math.ceil)(this.row(step)) + distance;
+        return this.rows[Math.max(0, Math.min(this.rows.length - 1, row))] ?? step;
+    }
+}
