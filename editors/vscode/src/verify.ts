@@ -7,6 +7,7 @@ import * as vscode from 'vscode';
 
 import { command, includes, modelOf } from './command';
 import { Counterexample, Found } from './counterexample';
+import { RunPanel } from './runPanel';
 
 interface Progress {
     distinct: number;
@@ -16,6 +17,7 @@ interface Progress {
 
 export class Verifier implements vscode.Disposable {
     private readonly status = vscode.window.createStatusBarItem('mpcal.verify', vscode.StatusBarAlignment.Left);
+    private readonly panel = new RunPanel();
     private running?: ChildProcess;
 
     constructor(private readonly counterexample: Counterexample) {
@@ -29,7 +31,8 @@ export class Verifier implements vscode.Disposable {
         }
         this.stop();
         const name = path.basename(model.fileName);
-        const args = [...includes(), '--message-format', 'json', 'verify', model.fileName];
+        const page = this.panel.newFile();
+        const args = [...includes(), '--message-format', 'json', 'verify', '--html', page, model.fileName];
         const checker = spawn(command(), args, { cwd: path.dirname(model.fileName) });
         this.running = checker;
         this.show(`$(loading~spin) ${name}`, 'Click to stop', 'mpcal.stop');
@@ -61,6 +64,7 @@ export class Verifier implements vscode.Disposable {
         }
         const states = `${found.distinct.toLocaleString()} states in ${found.seconds.toFixed(1)} s`;
         await this.counterexample.show(model.uri, found);
+        this.panel.show(model.uri, page, found.error !== null);
         if (found.error) {
             this.show(`$(error) ${name}: ${found.error}`, states, 'mpcal.counterexample.focus');
         } else {
@@ -77,6 +81,7 @@ export class Verifier implements vscode.Disposable {
     dispose(): void {
         this.stop();
         this.status.dispose();
+        this.panel.dispose();
     }
 
     private show(text: string, tooltip: string, click: string): void {

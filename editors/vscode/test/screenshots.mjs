@@ -81,6 +81,12 @@ try {
     const steps = page.locator('.panel .pane-body').locator('.monaco-list-row');
     await steps.filter({ hasText: 'initial state' }).waitFor();
     await page.locator('.statusbar-item', { hasText: 'invariant' }).waitFor();
+    // The page of the run opens beside the model.
+    const diagram = page.frameLocator('iframe.webview').frameLocator('#active-frame');
+    await diagram.locator('.lanes .message').first().waitFor({ state: 'attached' });
+    await diagram.getByRole('button', { name: 'Export SVG' }).click();
+    await page.locator('.quick-input-widget', { hasText: 'Save As' }).waitFor();
+    await page.keyboard.press('Escape');
     // A step leads to its label.
     await steps.filter({ hasText: 'Client(1): acquire' }).click();
     await page.locator('.view-line', { hasText: 'acquire:' }).waitFor();
