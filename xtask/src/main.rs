@@ -17,6 +17,7 @@ mod fuzz;
 mod install;
 mod mutants;
 mod nightly;
+mod page;
 mod pictures;
 mod repository;
 mod test;
@@ -108,6 +109,11 @@ enum Task {
     ///
     /// Needs `cargo install --locked cargo-semver-checks`, and a clone that has that commit.
     Semver,
+    /// Lint and type-check the run page, check that its bundle is up to date, and run its browser tests
+    ///
+    /// Needs Node.js 20.19 or later, npm, and Chromium on the PATH or in the variable CHROMIUM. Without a subcommand,
+    /// runs both subcommands and builds what the tests need.
+    Page(page::Page),
     /// Redraw the pictures in the README
     Pictures {
         /// Redraw only these pictures
@@ -149,6 +155,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Api { print: None } => compat::check_api(repository::cargo("")),
         Task::Api { print: Some(commit) } => compat::print_api(commit.as_deref()),
         Task::Semver => compat::semver(),
+        Task::Page(page) => page.run(),
         Task::Pictures { only } => pictures::redraw(&only),
         Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),

@@ -1,5 +1,5 @@
-//! `cargo xtask pictures`: draws the SVG pictures in the README, which show a counterexample in a terminal and the
-//! throughput and latencies of raftkv.
+//! `cargo xtask pictures`: draws the SVG pictures in the README, which show a counterexample in a terminal, a
+//! sequence diagram, and the throughput and latencies of raftkv.
 
 mod throughput;
 
@@ -26,6 +26,8 @@ const SECONDS: u32 = 10;
 pub(crate) enum Picture {
     /// The output of `mpcal-build verify` for a lost update
     Counterexample,
+    /// The sequence diagram of a planted Raft bug, as the run page exports it; needs npm and Chromium
+    Diagram,
     /// The throughput of raftkv and etcd, from the `compare-etcd` table in raftkv's manual
     Throughput,
     /// The latency of puts to raftkv, measured on this machine
@@ -38,6 +40,7 @@ pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
     let pictures = if only.is_empty() { Picture::value_variants() } else { only };
     pictures.iter().try_for_each(|picture| match picture {
         Picture::Counterexample => counterexample(),
+        Picture::Diagram => crate::page::draw_diagram(&root().join(DIRECTORY).join("diagram.svg")),
         Picture::Throughput => throughput(),
         Picture::Latencies => latencies(),
     })
