@@ -96,9 +96,16 @@ fn steps_are_taken_undone_and_repeated_after_a_save() {
     explorer.call(json!({ "op": "back", "step": 3 }));
     assert_eq!(explorer.page.values("total"), [0, 1, 1, 2]);
     assert_eq!(explorer.call(json!({ "op": "poll" })), json!({ "unchanged": true }));
-    assert_eq!(explorer.evaluate(2, "<<Twice(total), own[2], pc[1]>>"), json!({ "value": [2, 1, "add"] }));
-    for wrong in ["totl", "1 +", "Head(<<>>)", "", "total'"] {
-        assert!(explorer.evaluate(0, wrong)["error"].as_str().is_some_and(|error| !error.is_empty()), "{wrong}");
+    assert_eq!(explorer.evaluate(2, "<<Twice(total), own[2]>>"), json!({ "value": [2, 1] }));
+    for (wrong, expected) in [
+        ("totl", "`totl` is not defined"),
+        ("1 +", "unexpected end of the expression"),
+        ("Head(<<>>)", "non-empty sequence"),
+        ("", "the expression is empty"),
+        ("total'", "the expression is not a state"),
+    ] {
+        let answer = explorer.evaluate(0, wrong);
+        assert!(answer["error"].as_str().is_some_and(|error| error.contains(expected)), "{answer}");
     }
 
     explorer.save("total + 1", "total + unknown");
@@ -133,8 +140,8 @@ fn a_plain_specification_is_explored_only_by_its_own_page() {
         (head.replace("127.0.0.1", "other.invalid"), back, 403),
         (format!("{head}\r\nOrigin: http://other.invalid"), back, 403),
         (head.replace("/api", "/m.tla"), back, 404),
-        (head.clone(), &" ".repeat((64 << 10) + 1), 413),
-        (head.clone(), &"[".repeat(1000), 400),
+        (head.clone(), " ".repeat((64 << 10) + 1).as_str(), 413),
+        (head.clone(), "[".repeat(1000).as_str(), 400),
         (head.clone(), r#"{"op": "take", "choice": 9, "revision": 2}"#, 400),
         (head.clone(), r#"{"op": "take", "choice": 0, "revision": 1}"#, 409),
     ] {

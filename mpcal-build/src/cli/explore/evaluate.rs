@@ -50,13 +50,13 @@ impl Scope {
         let compilation = SpecCompilation::new(self.root.clone(), &read, options);
         let Some((spec, wanted)) = compilation.spec().and_then(|spec| Some((spec, spec.invariants.last()?))) else {
             let errors = compilation.diagnostics().into_iter().filter(|own| own.severity == Severity::Error);
-            return Err(errors.map(|error| error.message).collect::<Vec<_>>().join("\n"));
+            return Err(errors.map(|error| reword(&error.message)).collect::<Vec<_>>().join("\n"));
         };
         let mut options = mpcal_eval::Options::default();
         (options.deadline, options.memory) = (Some(Instant::now() + TIME_LIMIT), Some(MEMORY_LIMIT));
         let program =
             Program::new(&single_state(spec, &wanted.term, &state), options).map_err(|error| match error {
-                SetupError::Assumption(error) | SetupError::Formula(error) => error.message,
+                SetupError::Assumption(error) | SetupError::Formula(error) => reword(&error.message),
                 _ => "the expression cannot be evaluated".to_owned(),
             })?;
         let (program, mut found) = (Arc::new(program), None);
@@ -70,6 +70,11 @@ impl Scope {
         let result = evaluator.variables().into_iter().find(|(name, _)| &**name == RESULT);
         Ok(result.ok_or("the expression has no value")?.1)
     }
+}
+
+/// Removes the traces of the invariant and the module that wrap the expression from an error message.
+fn reword(message: &str) -> String {
+    message.replace("the invariant `__DebuggerExpr__1`", "the expression").replace("`====`", "end of the expression")
 }
 
 /// The name of the variable that receives the value. No module can declare it.
