@@ -107,7 +107,9 @@ impl Interpreted {
         for UntakenBranch { label, branch, .. } in certain {
             let excerpt = Excerpt::new(sources, branch.at);
             let message = match branch.arm {
-                Arm::If(holds) => format!("at {label}, no step finds this {}: {}", Value::Bool(holds), excerpt.text),
+                Arm::If(holds) => {
+                    format!("at {label}, no step is taken with this condition {}: {}", Value::Bool(holds), excerpt.text)
+                }
                 Arm::Either(arm) => format!("at {label}, arm {} of this `either` is never taken", arm + 1),
             };
             vacuity.add(VacuityKind::Branch, &label, excerpt, message);
