@@ -3,8 +3,8 @@
 //! The input is a [`Recording`]: the steps that each process committed, with their times and the values that they read
 //! and wrote. [`validate`] searches for an interleaving of these steps that the model allows, and may insert steps of
 //! processes that were not recorded. The result is such a behaviour, or the [`Divergence`] at which the search got
-//! stuck. Each process's steps stay in order. Timestamps only decide which interleaving is tried first, so the nodes'
-//! clocks need not be synchronized.
+//! stuck. Each process's steps stay in order. Timestamps and the recorded causality only decide which interleaving is
+//! tried first, so the nodes' clocks need not be synchronized, and wrong causality cannot make a log valid.
 //!
 //! A recording can also be the client history of a black-box system. Each client operation is then one step, which
 //! takes effect at some instant between its invocation and its return, and the model specifies what one step may do.
@@ -15,9 +15,10 @@
 //! A crashed process may have committed steps that had not yet reached its write-ahead log on disk. No other process
 //! can have observed those steps, so validation may treat the last steps before a crash as undone.
 //!
-//! A matching behaviour proves that the model allows the run, but finding none does not prove the opposite. The search
-//! is bounded. It also assumes that, while a process is down, no other process writes the variables that it first reads
-//! after its restart, unless those variables are behind a mapping macro.
+//! A matching behaviour proves that the model allows the run. The search is bounded, so the verdict is
+//! [`Verdict::Unexplained`] only if it has tried everything, or if one process's log contradicts the model by itself.
+//! The latter assumes that a process restarts with the local variables that it had at its crash, apart from those that
+//! the model can reset.
 //!
 //! # Examples
 //!
@@ -61,16 +62,21 @@
 //! # Ok::<(), String>(())
 //! ```
 
+mod causality;
 mod compat;
-mod future_reads;
+mod contradiction;
 mod incarnations;
+mod logs;
+mod messages;
 mod recording;
+mod replicas;
+mod schedule;
 mod search;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::{explain, Blocked, Frontier, Question, Recorded, Refusal};
 pub use self::recording::{BlockedStep, ProcessLog, Recording, Step};
-use self::search::{TraceSearch, HEURISTICS};
+use self::search::{Outcome, Problem, TraceSearch, HEURISTICS};
 use crate::engine::interpreted::Interpreted;
 use crate::model::report::State;
 use crate::model::system::Failure;
@@ -100,21 +106,34 @@ pub enum Verdict {
         /// The matching behaviour. It is empty unless [`ValidationOptions::behaviour`] is set.
         behaviour: Vec<State>,
     },
-    /// The search finished without finding a behaviour that matches the recording.
+    /// No behaviour matches the recording.
     Unexplained(Divergence),
     /// The search found no matching behaviour, but one may still exist. The search either reached its limit on visited
     /// states or had to leave some possible steps untried.
     Open(Divergence),
 }
 
-impl Verdict {
-    /// Returns the point at which the search got stuck, or `None` if the whole recording was matched.
-    fn divergence(&self) -> Option<&Divergence> {
-        match self {
-            Self::Unexplained(divergence) | Self::Open(divergence) => Some(divergence),
-            Self::Explained { .. } | Self::Wrong { .. } => None,
-        }
-    }
+/// The position of a step in a [`Recording`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct StepId {
+    /// The index of the step's process in [`Recording::processes`].
+    pub process: usize,
+    /// The index of the step in [`ProcessLog::steps`].
+    pub step: usize,
+}
+
+/// A verdict, with the relation between its behaviour and the recording.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Validation {
+    /// The result of trace validation.
+    pub verdict: Verdict,
+    /// For each state of the verdict's behaviour, the recorded step that led to it. The entry is `None` for the initial
+    /// state and for an unrecorded step.
+    pub origins: Vec<Option<StepId>>,
+    /// The step that sent and the step that received each message. A log without causality is paired by equal values.
+    /// The list is empty unless [`ValidationOptions::behaviour`] is set.
+    pub messages: Vec<(StepId, StepId)>,
 }
 
 /// The point at which a recording diverges from the model: the furthest state that trace validation reached.
@@ -124,7 +143,8 @@ pub struct Divergence {
     pub explained: usize,
     /// The total number of recorded steps.
     pub all: usize,
-    /// The next recorded step of each process that has steps left, with the reason why it does not match.
+    /// The next recorded step of each process that has steps left, with the reason why it does not match. The likeliest
+    /// cause comes first. It may be a later step, if that step contradicts the model in every interleaving.
     pub next: Vec<UnmatchedStep>,
     /// The model's state at the divergence, with one human-readable string per global variable or process.
     pub state: Vec<String>,
@@ -142,7 +162,8 @@ pub struct UnmatchedStep {
     pub label: String,
     /// The position of the step among the steps of its process, counting from 1.
     pub number: usize,
-    /// A human-readable reason why the step does not match the model.
+    /// A human-readable reason why the step does not match the model. If a read, a write or a guard is to blame, the
+    /// text starts with its file and line.
     pub why: String,
 }
 
@@ -165,7 +186,8 @@ pub struct ValidationOptions<'q> {
     /// values cannot be predicted, so validation accepts any value that a recorded step read from them.
     pub open: &'q [String],
     /// The maximum number of model states that a search may visit before it gives up. Validation may run several
-    /// searches in turn, and the limit applies to each separately.
+    /// searches in turn, and the limit applies to each separately. A search also gives up after a quarter of that
+    /// number without progress, but not before 25,000. Recorded merges do not count.
     pub most: usize,
     /// `true` if the verdict should include the sequence of model states that matches the recording. The search then
     /// keeps all visited states in memory.
@@ -175,7 +197,7 @@ pub struct ValidationOptions<'q> {
 /// Searches for a behaviour of `model` that matches `recording`.
 ///
 /// Runs up to four searches with different heuristics, until one succeeds. Calls `on_progress` after every 1,000
-/// states.
+/// states or attempted steps.
 ///
 /// # Errors
 /// Fails if the recording or the options name a process, parameter or global variable that the model does not have, or
@@ -186,28 +208,45 @@ pub fn validate(
     options: &ValidationOptions<'_>,
     on_progress: &mut dyn FnMut(Progress),
 ) -> Result<Verdict, String> {
+    validate_run(model, recording, options, on_progress).map(|validation| validation.verdict)
+}
+
+/// Validates a recording like [`validate`], and also returns what is needed to draw the run.
+///
+/// # Errors
+/// Fails for the same reasons as [`validate`].
+pub fn validate_run(
+    model: &Interpreted,
+    recording: &Recording,
+    options: &ValidationOptions<'_>,
+    on_progress: &mut dyn FnMut(Progress),
+) -> Result<Validation, String> {
     let ValidationOptions { open, most: max_states, behaviour } = *options;
-    if let Some(unknown) = open.iter().find(|name| !model.globals().any(|global| global == **name)) {
+    if let Some(unknown) = open.iter().find(|name| !model.program().globals().any(|global| global == **name)) {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
     let extended = model.with_opaque_values(|| recording.opaque_values())?;
     let model = extended.as_ref().unwrap_or(model);
-    let open: Vec<bool> = model.globals().map(|global| open.iter().any(|name| name == global)).collect();
-    let mut best: Option<Verdict> = None;
+    let open = model.program().globals().map(|global| open.iter().any(|name| name == global)).collect();
+    let problem = Problem::new(model, recording, open)?;
+    let messages = if behaviour { problem.messages() } else { Vec::new() };
+    let (mut best, mut is_refuted): (Option<(Divergence, _)>, bool) = (None, false);
     for heuristics in HEURISTICS {
-        let verdict = TraceSearch::new(model, recording, &open, heuristics, behaviour)?.run(max_states, on_progress)?;
-        match verdict.divergence() {
-            None => return Ok(verdict),
-            // This search reorders steps heavily, so the point at which it gets stuck would mislead the user.
-            Some(_) if heuristics.sends_late => {}
-            // Report the divergence of the search that got furthest.
-            Some(divergence) => {
-                let best_count = best.as_ref().and_then(Verdict::divergence).map(|frontier| frontier.explained);
-                if best_count.is_none_or(|best_count| divergence.explained > best_count) {
-                    best = Some(verdict);
-                }
-            }
+        let (outcome, origins) = TraceSearch::new(&problem, heuristics, behaviour).run(max_states, on_progress);
+        let divergence;
+        (divergence, is_refuted) = match outcome {
+            Outcome::Matched(verdict) => return Ok(Validation { verdict, origins, messages }),
+            Outcome::Stuck { divergence, is_final } => (divergence, is_final),
+        };
+        // A search that sends late reorders steps heavily, so the point at which it gets stuck would mislead the user.
+        if best.as_ref().is_none_or(|(best, _)| divergence.explained > best.explained && !heuristics.sends_late) {
+            best = Some((divergence, origins));
+        }
+        if is_refuted {
+            break;
         }
     }
-    best.ok_or_else(|| "internal error: trace validation ran no search".to_owned())
+    let (divergence, origins) = best.ok_or("internal error: trace validation ran no search")?;
+    let verdict = if is_refuted { Verdict::Unexplained(divergence) } else { Verdict::Open(divergence) };
+    Ok(Validation { verdict, origins, messages })
 }

@@ -2,7 +2,7 @@
 //!
 //! The input is a compiled model with values for its constants, as a [`Program`]. The interpreter runs only the
 //! statements itself. Every expression and formula is translated to a term, which `mpcal-eval` compiles and evaluates.
-//! There are two uses:
+//! Trace validation tries a shortcut first, which suits large collections. There are two uses:
 //!
 //! * Tests use it as an oracle: the PlusCal translation and the generated Rust must both agree with it.
 //! * The model checker (`mpcal-build verify`) explores and validates traces with it. Each result lists the variables
@@ -12,15 +12,20 @@
 //! created by [`Program::watching`] also records where its evaluation may differ from TLC's.
 
 mod branches;
+mod choices;
 mod context;
 mod coverage;
+mod direct;
+mod effects;
 mod explanation;
 mod fault;
 mod generated;
 mod initial;
 mod inputs;
+mod isolation;
 mod limitation;
 mod lower;
+mod mismatch;
 mod obligations;
 mod observation;
 mod opaque;
@@ -42,14 +47,15 @@ use mpcal_values::Value;
 
 pub use self::branches::{Arm, Branch};
 pub use self::coverage::Coverage;
+pub use self::effects::{EffectCost, Effects};
 pub use self::fault::Fault;
 pub use self::generated::{BackingVariable, Ref};
+pub use self::isolation::{Isolated, IsolatedStep};
 pub use self::obligations::{ConfiguredProperty, Obligation, Temporal};
 pub use self::paths::{Decision, Path, PathAccess, PathFinder};
 pub use self::predicate::{Evaluation, Part, Predicate, StateView};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Successors, Transition};
-pub use self::step_matching::Effects;
 pub use self::suspects::Suspects;
 pub use self::untaken::UntakenBranch;
 pub use self::warnings::difference_warning;

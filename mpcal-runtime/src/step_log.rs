@@ -7,21 +7,26 @@
 //! A step is written before it commits, so the log of a killed process has every step that another process could have
 //! observed. There are two exceptions, both at the end of the log. A machine failure can lose the last data written. A
 //! step that writes a replicated variable can be missing too, because other nodes may commit that step after this
-//! process has died.
+//! process has died. A [buffered](StepLog::buffered) log gives up this guarantee for speed.
+//!
+//! Mailboxes and CRDT replicas add [`Cause`]s and [`Merge`]s, which save trace validation from guessing.
 
 use std::any::TypeId;
 use std::collections::HashMap;
 use std::fs::File;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 use mpcal_values::opaque::abbreviating;
-use mpcal_values::steps::{Access, Frame, Parameter, Step, HEAD, MAX_FRAME};
+use mpcal_values::steps::{Access, Cause, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step};
+use mpcal_values::steps::{CAUSES, HEAD, MAX_FRAME, MERGE};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
+use serde::Serialize;
 
 use crate::base::encoding::{encode_into, fits_in};
 use crate::value::{Data, Value};
@@ -31,6 +36,15 @@ const DIRECTORY_VARIABLE: &str = "MPCAL_STEP_LOG";
 
 /// The environment variable that, if set, also enables the logging of blocked attempts.
 const BLOCKED_VARIABLE: &str = "MPCAL_STEP_LOG_REFUSALS";
+
+/// The environment variable that, if set, makes the log [buffered](StepLog::buffered).
+const BUFFERED_VARIABLE: &str = "MPCAL_STEP_LOG_BUFFERED";
+
+/// The longest time for which a buffered log holds back a step.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The number of bytes at which a buffered log writes its frames.
+const FLUSH_SIZE: usize = 60 << 10;
 
 /// A file that records committed steps, for trace validation with `mpcal-build trace`. Clones write to the same file.
 ///
@@ -63,6 +77,8 @@ struct StepLogWriter {
     /// The buffer for the encoded log records (frames) of the current step. The buffer is written to the file all at
     /// once. From then on, the step survives a crash of the process.
     frames: Vec<u8>,
+    /// `true` if frames stay in the buffer beyond the end of their step.
+    is_buffered: bool,
     has_failed: bool,
 }
 
@@ -82,6 +98,7 @@ impl StepLog {
             processes: 0,
             time: 0,
             frames: Vec::new(),
+            is_buffered: false,
             has_failed: false,
         };
         Ok(Self { writer: Arc::new(Mutex::new(writer)), logs_blocked: false })
@@ -95,16 +112,35 @@ impl StepLog {
         Self { logs_blocked: true, ..self }
     }
 
-    /// Returns the process-wide log in the directory `MPCAL_STEP_LOG`, or `None` if that environment variable is unset.
+    /// Makes this log and its clones write their steps in batches, instead of with one system call for each step.
     ///
-    /// If `MPCAL_STEP_LOG_REFUSALS` is set, the log also records blocked attempts.
+    /// A background thread writes the buffer every 50 ms, and so does an archetype that stops. A process that is killed
+    /// therefore loses its last steps, and the logs of such a run may fail to validate.
+    #[must_use]
+    pub fn buffered(self) -> Self {
+        let weak = Arc::downgrade(&self.writer);
+        let flush = move || loop {
+            std::thread::sleep(FLUSH_INTERVAL);
+            let Some(writer) = weak.upgrade() else { break };
+            writer.lock().flush();
+        };
+        // Without the thread, the log stays unbuffered.
+        let has_thread = std::thread::Builder::new().name("mpcal-step-log".to_owned()).spawn(flush).is_ok();
+        self.writer.lock().is_buffered |= has_thread;
+        self
+    }
+
+    /// Returns the process-wide log in the directory `MPCAL_STEP_LOG`, or `None` if that environment variable is unset.
     pub(crate) fn from_env() -> Option<Self> {
         static LOG: OnceLock<Option<StepLog>> = OnceLock::new();
         let open = || {
             let directory = std::env::var_os(DIRECTORY_VARIABLE)?;
             let path = Path::new(&directory).join(format!("{}.steps", std::process::id()));
             match Self::create(&path) {
-                Ok(log) => Some(Self { logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(), ..log }),
+                Ok(log) => {
+                    let log = if std::env::var_os(BUFFERED_VARIABLE).is_some() { log.buffered() } else { log };
+                    Some(Self { logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(), ..log })
+                }
                 Err(error) => {
                     let _ = writeln!(
                         io::stderr(),
@@ -147,11 +183,21 @@ impl StepLog {
 
     /// Writes one execution of a critical section to the step log, with its encoded reads and writes in `accesses`.
     /// `frame` builds the log record, and so marks the execution as either committed or blocked.
-    fn attempt(&self, process: u32, label: &'static str, accesses: &[u8], frame: fn(Step) -> Frame) {
-        let (mut writer, now) = (self.writer.lock(), now());
-        let after = now - std::mem::replace(&mut writer.time, now);
-        let step = Step { process, label: writer.name(label), after };
+    fn attempt(&self, process: u32, label: u32, causes: &[u8], accesses: &[u8], frame: fn(Step) -> Frame) {
+        let mut writer = self.writer.lock();
+        let step = Step { process, label, after: writer.advance_time() };
+        if !causes.is_empty() {
+            writer.add(&CAUSES, causes);
+        }
         writer.add(&frame(step), accesses);
+        writer.write();
+    }
+
+    /// Records that a CRDT replica merged the state `from` of a peer, which brought it to the state `to`.
+    pub(crate) fn merge(&self, from: ReplicaVersion, to: ReplicaVersion) {
+        let mut writer = self.writer.lock();
+        let after = writer.advance_time();
+        writer.add(&(MERGE, Merge { after, from, to }), &[]);
         writer.write();
     }
 
@@ -174,8 +220,14 @@ impl StepLogWriter {
         number
     }
 
+    /// Returns the nanoseconds since the previous call.
+    fn advance_time(&mut self) -> i64 {
+        let now = now();
+        now - std::mem::replace(&mut self.time, now)
+    }
+
     /// Appends a length-prefixed frame to the buffer.
-    fn add(&mut self, frame: &Frame, accesses: &[u8]) {
+    fn add(&mut self, frame: &impl Serialize, accesses: &[u8]) {
         if self.has_failed {
             return;
         }
@@ -190,9 +242,16 @@ impl StepLogWriter {
         }
     }
 
-    /// Writes the buffered frames to the file, without fsync.
+    /// Writes the frames to the file, unless the log is buffered and has room for more.
     fn write(&mut self) {
-        if !self.has_failed {
+        if !self.is_buffered || self.frames.len() >= FLUSH_SIZE {
+            self.flush();
+        }
+    }
+
+    /// Writes the buffered frames to the file, without fsync.
+    fn flush(&mut self) {
+        if !self.has_failed && !self.frames.is_empty() {
             let written = self
                 .out
                 .write_all(&self.frames)
@@ -211,6 +270,17 @@ impl StepLogWriter {
         self.has_failed = true;
         let _ = writeln!(io::stderr(), "cannot write the step log: {why}; no more steps will be recorded");
     }
+}
+
+impl Drop for StepLogWriter {
+    fn drop(&mut self) {
+        self.flush();
+    }
+}
+
+/// Returns the identity of the message `number` from `sender` to the mailbox `index`.
+pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> MessageId {
+    MessageId { stream: BuildHasherDefault::<DefaultHasher>::new().hash_one((sender, index)) as u32, number }
 }
 
 /// Returns the wall-clock time in nanoseconds since the Unix epoch.
@@ -243,7 +313,13 @@ pub(crate) struct Recorder {
     is_durable: bool,
     /// The current attempt's accesses, in the encoding of [`Access`].
     accesses: Vec<u8>,
-    /// The `ref` parameters that the running critical section has read or written, as indices into `parameters`.
+    /// The encoded [`Cause`]s of the current attempt.
+    causes: Vec<u8>,
+    /// The number of messages that the archetype has tried to send to mailboxes of its own node.
+    local_message_count: u64,
+    /// The id in the log of each label that has been logged.
+    labels: Vec<(&'static str, u32)>,
+    /// The `ref` parameter of each of the current attempt's accesses, as an index into `parameters`.
     touched: Vec<usize>,
     parameters: Vec<LoggedParameter>,
     /// The number that identifies this archetype's process in the step log. It is `None` until the log first mentions
@@ -286,6 +362,9 @@ impl Recorder {
             archetype,
             is_durable,
             accesses: Vec::new(),
+            causes: Vec::new(),
+            local_message_count: 0,
+            labels: Vec::new(),
             touched: Vec::new(),
             parameters: Vec::new(),
             process: None,
@@ -297,7 +376,25 @@ impl Recorder {
     pub(crate) fn begin(&mut self) {
         self.accesses.clear();
         self.accesses.shrink_to(MAX_BUFFER_CAPACITY);
+        self.causes.clear();
         self.touched.clear();
+    }
+
+    pub(crate) fn log(&self) -> &StepLog {
+        &self.log
+    }
+
+    /// Records a fact about the read or write that a resource is performing. `cause` receives the index of that access.
+    pub(crate) fn cause(&mut self, is_write: bool, cause: impl FnOnce(u32) -> Cause) {
+        // A write is recorded before the resource performs it, and a read afterwards.
+        let access = self.touched.len().saturating_sub(usize::from(is_write));
+        encode_into(&mut self.causes, &cause(access as u32));
+    }
+
+    /// Returns a new sequence number for a message to a mailbox of the archetype's own node.
+    pub(crate) fn next_local_message(&mut self) -> u64 {
+        self.local_message_count += 1;
+        self.local_message_count
     }
 
     /// Records a read or write of the `ref` parameter named `parameter`.
@@ -314,8 +411,9 @@ impl Recorder {
         is_variable: bool,
     ) {
         let at = self.parameter_index::<I, V>(parameter);
-        let is_told = self.parameters.iter().any(|entry| entry.name == parameter && entry.is_logged);
-        let is_repeated = is_variable && (is_write || is_told) && !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
+        let is_logged = || self.parameters.iter().any(|entry| entry.name == parameter && entry.is_logged);
+        let is_repeated =
+            is_variable && (is_write || is_logged()) && !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
         if is_write || !is_repeated {
             let LoggedParameter { number, has_schemas, .. } = self.parameters[at];
             encode_into(&mut self.accesses, &Access::number(number, is_write, !is_repeated));
@@ -363,8 +461,8 @@ impl Recorder {
         self.parameters.iter_mut().for_each(|entry| entry.was_logged = entry.is_logged);
         self.touched.iter().for_each(|at| self.parameters[*at].is_logged = true);
         self.flush_blocked();
-        let process = self.number(process);
-        self.log.attempt(process, label, &self.accesses, Frame::Step);
+        let (process, label) = (self.number(process), self.label(label));
+        self.log.attempt(process, label, &self.causes, &self.accesses, Frame::Step);
     }
 
     /// Logs that the critical section at `label` blocked, with the reads and writes that it made. Does nothing unless
@@ -376,8 +474,8 @@ impl Recorder {
         if let Some(attempt) = self.blocked.iter_mut().find(|attempt| attempt.accesses == self.accesses) {
             attempt.repeat_count += 1;
         } else if self.blocked.len() < MAX_BLOCKED_ATTEMPTS {
-            let process = self.number(process);
-            self.log.attempt(process, label, &self.accesses, Frame::Refused);
+            let (process, label) = (self.number(process), self.label(label));
+            self.log.attempt(process, label, &[], &self.accesses, Frame::Refused);
             self.blocked.push(BlockedAttempt { accesses: self.accesses.clone(), repeat_count: 0 });
         }
     }
@@ -397,6 +495,16 @@ impl Recorder {
         *self.process.get_or_insert_with(|| self.log.process(self.archetype, process, self.is_durable))
     }
 
+    /// Returns the id of `label` in the log.
+    fn label(&mut self, label: &'static str) -> u32 {
+        let known = self.labels.iter().find(|(own, _)| *own == label).map(|(_, id)| *id);
+        known.unwrap_or_else(|| {
+            let id = self.log.writer.lock().name(label);
+            self.labels.push((label, id));
+            id
+        })
+    }
+
     /// Logs that the last logged step did not commit after all.
     pub(crate) fn log_withdrawal(&mut self) {
         self.parameters.iter_mut().for_each(|entry| entry.is_logged = entry.was_logged);
@@ -411,6 +519,7 @@ impl Drop for Recorder {
         self.flush_blocked();
         if let Some(process) = self.process {
             self.log.write_frame(&Frame::Ended(process));
+            self.log.writer.lock().flush();
         }
     }
 }

@@ -3,10 +3,12 @@
 //! A file consists of [`HEAD`] followed by a stream in the LZ4 frame format. The decompressed stream is a sequence of
 //! frames: a 4-byte little-endian length, then that many bytes, which start with a postcard-encoded [`Frame`]. After a
 //! [`Frame::Step`] or [`Frame::Refused`], the remaining bytes are the step's [`Access`]es. A crash may have truncated
-//! the last frames.
+//! the last frames. Since version 5, a frame may instead start with [`CAUSES`] or [`MERGE`].
 //!
 //! Values keep the encoding of their Rust types, and the log stores each parameter's [`Schema`] once. This keeps
 //! logging cheap compared with the step itself.
+
+mod causality;
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,10 +16,14 @@ use std::sync::Arc;
 use serde::de::DeserializeSeed;
 use serde::{Deserialize, Serialize};
 
+pub use self::causality::{Cause, Merge, MessageId, ReplicaVersion, CAUSES, MERGE};
 use crate::{Data, Schema, Value};
 
 /// The magic bytes at the start of a step log, which include the format version.
-pub const HEAD: &[u8] = b"mpcal steps 4\n";
+pub const HEAD: &[u8] = b"mpcal steps 5\n";
+
+/// The magic bytes of version 4, which differs only in that it records no causality.
+pub const HEAD_4: &[u8] = b"mpcal steps 4\n";
 
 /// The maximum encoded length of one record (a `Frame`) in a step log, in bytes.
 pub const MAX_FRAME: usize = 64 << 20;

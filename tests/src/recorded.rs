@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
-use mpcal_runtime::value::steps::{self, Frame, Parameter, HEAD};
+use mpcal_runtime::value::steps::{self, Cause, Frame, Merge, Parameter, CAUSES, HEAD, MERGE};
 use mpcal_runtime::value::{Schema, Value};
 
 pub use mpcal_runtime::value::steps::Access;
@@ -20,6 +20,8 @@ pub enum Record {
     Withdrawn(Process),
     /// A notice that the process stopped cleanly and was not killed.
     Ended(Process),
+    /// A merge of a CRDT replica. Its field `after` is measured from the Unix epoch.
+    Merge(Merge),
 }
 
 /// A process in a step log: its archetype, its id, and the number of processes that started before it.
@@ -36,6 +38,8 @@ pub struct LoggedStep {
     pub label: Arc<str>,
     /// The step's reads and writes, in order.
     pub accesses: Vec<Access>,
+    /// The messages and replica states behind those reads and writes.
+    pub causes: Vec<Cause>,
 }
 
 /// Reads the records of the step log at `path`.
@@ -52,8 +56,24 @@ pub fn read(path: &Path) -> Vec<Record> {
     let mut rest = &frames[..];
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut records, mut time) = (Vec::<Process>::new(), Vec::new(), 0);
+    let mut causes = Vec::new();
     while let Some((length, after)) = rest.split_first_chunk::<4>() {
         let (frame, after) = after.split_at(u32::from_le_bytes(*length) as usize);
+        rest = after;
+        if let [CAUSES, list @ ..] = frame {
+            let mut list = list;
+            while let Ok((cause, more)) = postcard::take_from_bytes(list) {
+                causes.push(cause);
+                list = more;
+            }
+            continue;
+        }
+        if let [MERGE, merge @ ..] = frame {
+            let merge: Merge = postcard::from_bytes(merge).expect("the merge is valid");
+            time += merge.after;
+            records.push(Record::Merge(Merge { after: time, ..merge }));
+            continue;
+        }
         let (frame, accesses) = postcard::take_from_bytes(frame).expect("the frame is valid");
         match frame {
             Frame::Name(name) => names.push(name.into()),
@@ -65,14 +85,14 @@ pub fn read(path: &Path) -> Vec<Record> {
                 time += after;
                 let (process, label) = (processes[process as usize].clone(), names[label as usize].clone());
                 let accesses = Access::read_all(accesses, &parameters).expect("the step's accesses are valid");
-                records.push(Record::Step(LoggedStep { time, process, label, accesses }));
+                let causes = std::mem::take(&mut causes);
+                records.push(Record::Step(LoggedStep { time, process, label, accesses, causes }));
             }
             Frame::Withdrawn(process) => records.push(Record::Withdrawn(processes[process as usize].clone())),
             Frame::Ended(process) => records.push(Record::Ended(processes[process as usize].clone())),
             Frame::Refused(steps::Step { after, .. }) => time += after,
             Frame::Again(..) => {}
         }
-        rest = after;
     }
     records
 }
@@ -96,6 +116,9 @@ pub fn write(path: &Path, records: &[Record]) {
                     accesses.extend(values.into_iter().flatten().flat_map(encoded));
                 }
                 let after = step.time - std::mem::replace(&mut time, step.time);
+                if !step.causes.is_empty() {
+                    writer.frame(&CAUSES, &step.causes.iter().flat_map(encoded).collect::<Vec<_>>());
+                }
                 writer.frame(&Frame::Step(steps::Step { process, label, after }), &accesses);
             }
             Record::Withdrawn(process) => {
@@ -105,6 +128,10 @@ pub fn write(path: &Path, records: &[Record]) {
             Record::Ended(process) => {
                 let process = writer.process(process);
                 writer.frame(&Frame::Ended(process), &[]);
+            }
+            Record::Merge(merge) => {
+                let after = merge.after - std::mem::replace(&mut time, merge.after);
+                writer.frame(&(MERGE, Merge { after, ..*merge }), &[]);
             }
         }
     }
@@ -144,7 +171,7 @@ fn intern<T: Clone + PartialEq>(list: &mut Vec<T>, item: &T) -> (u32, bool) {
 }
 
 impl Writer {
-    fn frame(&mut self, frame: &Frame, accesses: &[u8]) {
+    fn frame(&mut self, frame: &impl serde::Serialize, accesses: &[u8]) {
         let frame = encoded(frame);
         self.bytes.extend(((frame.len() + accesses.len()) as u32).to_le_bytes());
         self.bytes.extend(frame);
@@ -196,7 +223,7 @@ pub fn log_of(steps: &[StepSpec]) -> Vec<Record> {
             value: Some(value.clone()),
         };
         let (process, accesses) = (((*archetype).into(), Value::Int(*id), 0), accesses.iter().map(access).collect());
-        let step = LoggedStep { time, process, label: (*label).into(), accesses };
+        let step = LoggedStep { time, process, label: (*label).into(), accesses, causes: Vec::new() };
         [Record::Step(step.clone()), Record::Ended(step.process)]
     });
     records.collect()

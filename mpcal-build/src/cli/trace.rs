@@ -7,15 +7,16 @@ mod clocks;
 mod harvest;
 mod lines;
 mod page;
+mod progress;
 mod shiviz;
 mod tla;
 
 use std::fs;
-use std::io::{self, IsTerminal, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use mpcal_check::trace::{validate, Divergence, Progress, Recording, Step, ValidationOptions, Verdict};
+use mpcal_check::trace::{validate_run, Divergence, Recording, Step, Validation, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
 use serde_json::json;
 
@@ -91,15 +92,16 @@ struct LogArguments {
 /// Searches for a behaviour that contains the recorded steps of each process in order, and checks the invariants along
 /// it. The configuration must assign the constants that the run used, such as the number of processes.
 ///
-/// Exits with 1 if no such behaviour is found or an invariant is violated. The search is bounded, so a failure does not
-/// prove that no such behaviour exists.
+/// Exits with 1 if no such behaviour is found or an invariant is violated. If the search reaches a limit first, the
+/// report says that it is inconclusive.
 #[derive(clap::Args)]
 struct Check {
     /// The model to validate the steps against.
     file: PathBuf,
     #[command(flatten)]
     logs: LogArguments,
-    /// Stop the search after visiting this many states. Defaults to 100,000 plus four for each recorded step.
+    /// Stop a search after visiting this many states. A search that makes no progress may stop after a quarter as many.
+    /// Defaults to 100,000 plus four for each recorded step.
     #[arg(long, value_name = "N")]
     max_states: Option<usize>,
     /// Accept any value that was read from this global variable.
@@ -147,17 +149,15 @@ impl Check {
         let recording = self.logs.read(format)?;
         let compilation = report::compile(config, &self.file, format, |c| c.checkable_model().is_some())?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
-        let verdict = mpcal_compiler::with_stack(|| {
+        let validation = mpcal_compiler::with_stack(|| {
             let model = Interpreted::new(&compilation)?;
             let question =
                 ValidationOptions { open: &self.open, most, behaviour: self.itf.is_some() || self.html.is_some() };
-            let verdict = validate(&model, &recording, &question, &mut show_progress);
-            if io::stderr().is_terminal() {
-                let _ = write!(io::stderr(), "\r\x1b[K");
-            }
-            verdict
+            let mut meter = progress::Meter::new(format);
+            validate_run(&model, &recording, &question, &mut |progress| meter.show(progress))
         });
-        let verdict = verdict.map_err(|message| report::model_error(format, &self.file, &message))?;
+        let Validation { verdict, origins, .. } =
+            validation.map_err(|message| report::model_error(format, &self.file, &message))?;
         let text = match format {
             MessageFormat::Human => as_text(&verdict),
             MessageFormat::Json => format!("{}\n", as_json(&verdict)),
@@ -174,7 +174,8 @@ impl Check {
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
         if let Some(path) = &self.html {
-            let found = (&verdict, &page::origins(&verdict, &recording)[..]);
+            let origins: Vec<_> = origins.iter().map(|origin| origin.map(|id| (id.process, id.step))).collect();
+            let found = (&verdict, &origins[..]);
             let summary = as_text(&verdict);
             let build = || page::of_validation(&self.file, &compilation, &recording, found, &summary);
             let document =
@@ -292,15 +293,6 @@ fn read(paths: &[PathBuf], format: MessageFormat) -> Result<Recording, Exit> {
         Ok(recording)
     });
     recording.map_err(|message| report::error(format, None, &message, None))
-}
-
-/// Updates the progress line, if standard error is a terminal.
-fn show_progress(progress: Progress) {
-    let Progress { explained, all, states } = progress;
-    if io::stderr().is_terminal() {
-        // A closed terminal must not stop the search.
-        let _ = write!(io::stderr(), "\r\x1b[K{explained} of {all} steps matched, {states} states visited");
-    }
 }
 
 /// Returns the human-readable form of a trace validation verdict.

@@ -11,7 +11,6 @@
 mod canonicalizer;
 mod checkpoint;
 mod diagnosis;
-mod digests;
 mod engine;
 #[cfg(feature = "runtime")]
 mod observer;

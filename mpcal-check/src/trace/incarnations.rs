@@ -6,18 +6,16 @@
 
 use std::cell::RefCell;
 use std::collections::HashSet;
+use std::ops::Range;
 use std::rc::Rc;
 
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
-use super::Step;
+use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::recording::Step;
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
-
-/// The maximum number of recorded steps that trace validation assumes one crash can undo. A crash undoes a step if the
-/// step's writes had not yet reached the disk.
-pub(super) const MAX_UNDONE_STEPS: usize = 200;
 
 /// An analysis that infers which recorded steps were undone by a crash. A crash undoes a step if the step's writes had
 /// not yet reached the disk. Processes are identified by their indices in the model.
@@ -69,17 +67,31 @@ impl RecoveryRead {
 }
 
 impl<'m> CrashAnalysis<'m> {
-    pub(super) fn new(model: &'m Interpreted, steps: Vec<Option<&'m [Step]>>) -> Self {
+    pub(super) fn new(model: &'m Interpreted, logs: &Logs<'m>) -> Self {
+        let steps = logs.steps.clone();
         let cache = RefCell::new(steps.iter().map(|_| None).collect());
         let mut analysis = Self { model, steps, first_undone: HashSet::new(), cache };
         for n in 0..analysis.steps.len() {
-            let log = analysis.steps[n].unwrap_or_default();
-            for first in (0..log.len()).filter(|at| log[*at].starts_again) {
-                let lost = first_undone_step(log, first, &analysis.recovery_reads(n, first));
+            for &first in &logs.restarts[n] {
+                let lost = analysis.crash_points(n, first).pop().filter(|last| *last < first);
                 analysis.first_undone.extend(lost.map(|lost| (n, lost)));
             }
         }
         analysis
+    }
+
+    /// Returns the points at which process `n` may have crashed before its step `first`, which follows a restart. A
+    /// point is the index of the first step whose writes were lost, and must explain the recovery reads.
+    pub(super) fn crash_points(&self, n: usize, first: usize) -> Vec<usize> {
+        crash_points(self.steps[n].unwrap_or_default(), first, &self.recovery_reads(n, first))
+    }
+
+    /// Returns the steps that crashes are known to have undone, as a process index and a range of step indices.
+    pub(super) fn undone(&self) -> impl Iterator<Item = (usize, Range<usize>)> + '_ {
+        self.first_undone.iter().map(|&(n, start)| {
+            let later = self.steps[n].unwrap_or_default()[start + 1..].iter();
+            (n, start..start + 1 + later.take_while(|step| !step.starts_again).count())
+        })
     }
 
     /// Returns `true` if a crash is known to have rolled process `n` back to just before its recorded step with index
@@ -137,12 +149,9 @@ fn is_same_location(a: &Access, b: &Access) -> bool {
     (&a.parameter, &a.index) == (&b.parameter, &b.index)
 }
 
-/// Locates the crash point in a process's `log`: returns the index of the first step whose writes were lost. `first` is
-/// the index of the first step after the restart, and `reads` holds the values that the process then read.
-///
-/// The crash point is the latest one that explains all those values. Returns `None` if no step was lost, or if no crash
-/// point explains them.
-fn first_undone_step(log: &[Step], first: usize, reads: &[RecoveryRead]) -> Option<usize> {
+/// Returns the crash points in a process's `log` that explain `reads`, in ascending order. `first` is the index of the
+/// first step after the restart, and `reads` holds the values that the process then read.
+fn crash_points(log: &[Step], first: usize, reads: &[RecoveryRead]) -> Vec<usize> {
     let start = first.saturating_sub(MAX_UNDONE_STEPS);
     let start = (start..first).rev().find(|at| log[*at].starts_again).unwrap_or(start);
     let accesses: Vec<(usize, Access)> =
@@ -156,5 +165,5 @@ fn first_undone_step(log: &[Step], first: usize, reads: &[RecoveryRead]) -> Opti
         last.is_none_or(|(_, access)| access.value.is_none() || access.value == read.value)
     };
     let fits_all = |before: &usize| reads.iter().all(|read| fits(&read.access, *before));
-    (start..=first).rev().find(fits_all).filter(|last| *last < first)
+    (start..=first).filter(fits_all).collect()
 }

@@ -2,13 +2,13 @@
 //!
 //! The file format is defined in [`mpcal_values::steps`].
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt::Display;
 use std::io::{self, Read};
 use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
-use mpcal_values::steps::{Access, Frame, Parameter, HEAD, MAX_FRAME};
+use mpcal_values::steps::{Access, Cause, Frame, Merge, Parameter, CAUSES, HEAD, HEAD_4, MAX_FRAME, MERGE};
 use mpcal_values::{opaque, Schema, Value};
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
@@ -68,9 +68,18 @@ pub struct Step {
     pub forgets: bool,
     /// The step's reads and writes, still encoded as in the log. Decoded values would take many times more memory.
     accesses: Box<[u8]>,
-    /// The table that is needed to decode `accesses`. It has the name and value schema of each archetype parameter that
-    /// the step's log file declares.
-    parameters: Arc<[(Arc<str>, Parameter)]>,
+    /// The causes of those reads and writes, also encoded.
+    causes: Box<[u8]>,
+    file: Arc<LogFile>,
+}
+
+/// The contents of a log file that all its steps share.
+#[derive(Debug)]
+struct LogFile {
+    /// The table that is needed to decode accesses. It has the name and the schemas of each archetype parameter.
+    parameters: Vec<(Arc<str>, Parameter)>,
+    /// The merges of CRDT replicas. Their field `after` is measured from the Unix epoch.
+    merges: Vec<Merge>,
 }
 
 impl Step {
@@ -96,15 +105,22 @@ impl Step {
             put(&|bytes| postcard::to_extend(index, bytes));
             value.iter().for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
         }
-        let (accesses, parameters) = (bytes.into(), parameters.into());
-        Self { time, called, label: label.into(), starts_again: false, forgets: false, accesses, parameters }
+        let (accesses, causes, file) =
+            (bytes.into(), Box::default(), Arc::new(LogFile { parameters, merges: Vec::new() }));
+        Self { time, called, label: label.into(), starts_again: false, forgets: false, accesses, causes, file }
     }
 
     /// Decodes and returns the step's reads and writes, in order.
     #[must_use]
     pub fn accesses(&self) -> Vec<Access> {
         // Decoding cannot fail, because it already succeeded when the file was read.
-        Access::read_all(&self.accesses, &self.parameters).unwrap_or_default()
+        Access::read_all(&self.accesses, &self.file.parameters).unwrap_or_default()
+    }
+
+    /// Returns the messages and replica states behind the step's reads and writes. A log of version 4 has none.
+    #[must_use]
+    pub fn causes(&self) -> Vec<Cause> {
+        read_causes(&self.causes).unwrap_or_default()
     }
 }
 
@@ -153,6 +169,14 @@ impl Recording {
         found
     }
 
+    /// Returns the merges of CRDT replicas in the log files of these steps.
+    pub(super) fn merges(&self) -> Vec<Merge> {
+        let mut seen = HashSet::new();
+        let files = self.processes.iter().flat_map(|process| &process.steps).map(|step| &step.file);
+        let files = files.filter(|file| !file.merges.is_empty() && seen.insert(Arc::as_ptr(file)));
+        files.flat_map(|file| file.merges.iter().copied()).collect()
+    }
+
     /// Returns the total number of committed steps of all processes.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -173,22 +197,33 @@ const DANGLING: &str = "corrupt step log: a frame refers to an undeclared id";
 /// to a crash or stop. Periods in which the process took no step are left out.
 fn read(bytes: &[u8]) -> Result<Recording, String> {
     // The process may have crashed before it wrote the whole header.
-    let bytes = if HEAD.starts_with(bytes) { HEAD } else { bytes };
+    let bytes = if HEAD.starts_with(bytes) || HEAD_4.starts_with(bytes) { HEAD } else { bytes };
     let is_other_version = bytes.starts_with(b"mpcal steps ");
     let reason = if is_other_version {
         "unsupported step log version: record the run again with this version of mpcal"
     } else {
         "not a step log"
     };
-    let mut from = FrameDecoder::new(bytes.strip_prefix(HEAD).ok_or(reason)?);
+    let mut from = FrameDecoder::new(bytes.strip_prefix(HEAD).or_else(|| bytes.strip_prefix(HEAD_4)).ok_or(reason)?);
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
-    let mut are_durable = Vec::new();
+    let (mut are_durable, mut merges, mut causes) = (Vec::new(), Vec::new(), Box::<[u8]>::default());
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
     let corrupt = |e: &dyn Display| format!("corrupt step log: {e}");
     while let Some(frame) = next_frame(&mut from).map_err(|e| corrupt(&e))? {
+        if let [CAUSES, list @ ..] = &frame[..] {
+            read_causes(list).map_err(|e| corrupt(&e))?;
+            causes = list.into();
+            continue;
+        }
+        if let [MERGE, merge @ ..] = &frame[..] {
+            let merge: Merge = postcard::from_bytes(merge).map_err(|e| corrupt(&e))?;
+            time = time.saturating_add(merge.after);
+            merges.push(Merge { after: time, ..merge });
+            continue;
+        }
         let (frame, accesses) = postcard::take_from_bytes(&frame).map_err(|e| corrupt(&e))?;
         match frame {
             Frame::Name(name) => names.push(name.into()),
@@ -204,7 +239,8 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
             Frame::Step(step) | Frame::Refused(step) => {
                 Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?;
                 time = time.saturating_add(step.after);
-                let attempt = (step.process, name(&names, step.label)?, time, Box::from(accesses));
+                let attempt =
+                    (step.process, name(&names, step.label)?, time, [accesses.into(), std::mem::take(&mut causes)]);
                 let attempts = since.entry(step.process).or_default();
                 match frame {
                     Frame::Step(_) => {
@@ -229,15 +265,16 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
             Frame::Ended(process) => processes.get_mut(process as usize).ok_or(DANGLING)?.was_killed = false,
         }
     }
-    let parameters: Arc<[_]> = parameters.into();
-    let attempt = |label, time, accesses| Step {
+    let file = Arc::new(LogFile { parameters, merges });
+    let attempt = |label, time, [accesses, causes]: [Box<[u8]>; 2]| Step {
         time,
         called: None,
         label,
         starts_again: false,
         forgets: false,
         accesses,
-        parameters: parameters.clone(),
+        causes,
+        file: file.clone(),
     };
     let mut refusals = Vec::new();
     for ((process, label, time, accesses), times) in refused {
@@ -253,6 +290,16 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
     }
     processes.retain(|process| !process.steps.is_empty());
     Ok(Recording { processes, refusals })
+}
+
+fn read_causes(mut bytes: &[u8]) -> postcard::Result<Vec<Cause>> {
+    let mut causes = Vec::new();
+    while !bytes.is_empty() {
+        let (cause, rest) = postcard::take_from_bytes(bytes)?;
+        causes.push(cause);
+        bytes = rest;
+    }
+    Ok(causes)
 }
 
 /// Reads the next frame. Returns `None` at the end of the log, and for a final frame that a crash truncated.

@@ -15,40 +15,47 @@
 mod reporting;
 mod successors;
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::cmp::Reverse;
-use std::collections::{BinaryHeap, HashSet};
+use std::collections::BinaryHeap;
+use std::hash::BuildHasher;
 use std::rc::Rc;
 
-use mpcal_compiler::eval::Effects;
+use foldhash::fast::FixedState;
+use foldhash::HashMap;
 
-use super::future_reads::FutureReads;
-use super::incarnations::{CrashAnalysis, MAX_UNDONE_STEPS};
-use super::{ProcessLog, Progress, Recording, Step, Verdict};
+use self::successors::Successors;
+use super::causality::{Causality, Order};
+use super::contradiction::{self, Contradiction};
+use super::incarnations::CrashAnalysis;
+use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::replicas::MergeReplay;
+use super::schedule::Event;
+use super::{Divergence, Progress, Recording, StepId, Verdict};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
-use crate::model::fingerprint::Fingerprint;
 use crate::model::system::Failure;
 
 /// The settings for up to four attempts to match a recording against the model. Trace validation runs one search per
-/// entry, in order, and stops as soon as a search finds a matching behaviour.
+/// entry, in order, and stops as soon as a search has a final result.
 pub(super) const HEURISTICS: [Heuristics; 4] = [
-    Heuristics { window: 30, is_strict: true, sends_late: false },
-    Heuristics { window: 3_000, is_strict: true, sends_late: false },
-    Heuristics { window: 300, is_strict: false, sends_late: false },
-    Heuristics { window: 1 << 30, is_strict: false, sends_late: true },
+    Heuristics { order: Order::Arrival, window: 30, is_strict: true, sends_late: false },
+    Heuristics { order: Order::Causal, window: 3_000, is_strict: true, sends_late: false },
+    Heuristics { order: Order::Time, window: 300, is_strict: false, sends_late: false },
+    Heuristics { order: Order::Time, window: 1 << 30, is_strict: false, sends_late: true },
 ];
 
 /// The heuristics that control how far one search may deviate from the recorded order of steps.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Heuristics {
+    order: Order,
     /// The limit on how far the search may reorder recorded steps.
     ///
-    /// The search may run at most this many steps ahead, in timestamp order, of the earliest recorded step that it has
+    /// The search may run at most this many steps ahead, in its `order`, of the earliest recorded step that it has
     /// not yet taken. A small window detects a mismatch quickly. Clock skew between the recorded machines requires a
     /// larger window.
     window: usize,
-    /// `true` if the search does not try other interleavings while timestamp order works. Once a recorded step of one
+    /// `true` if the search does not try other interleavings while its `order` works. Once a recorded step of one
     /// process matches in a state, the recorded steps of other processes are not tried in that state.
     is_strict: bool,
     /// `true` if write-only steps, such as sends, are tried after all other recorded steps.
@@ -58,7 +65,7 @@ pub(super) struct Heuristics {
     pub(super) sends_late: bool,
 }
 
-/// A position in the recording: for each process, the number of its recorded steps that have been taken.
+/// A position in the recording: for each [lane](super::schedule), the number of its events that have been taken.
 type Cut = Vec<u32>;
 
 /// The amount by which an unlikely guess lowers the priority of a search node. An example of such a guess is that a
@@ -81,42 +88,86 @@ const ALTERNATIVE_EFFECTS_COST: usize = MAX_UNDONE_STEPS;
 /// to a point before a message was sent, it goes back this many steps.
 const MAX_MESSAGE_AGE: usize = 500;
 
-/// The number of most recent search nodes whose states stay in memory. The search cannot backtrack to older nodes.
-const MAX_RETAINED_NODES: usize = 5_000;
+/// The number of recorded steps over which the search can backtrack. The states of earlier nodes are dropped.
+const MAX_BACKTRACKING: usize = 5_000;
+
+/// The largest number of nodes whose states stay in memory.
+const MAX_RETAINED_NODES: usize = 200_000;
+
+/// The work without progress after which the search looks for a [`Contradiction`]. If there is one, the search stops
+/// when it has reached that step, or after ten times this work.
+const SUSPICIOUS_STALL: usize = 200;
+
+/// The work without progress that a search may always do. Beyond that, its limit is a quarter of its states.
+const MIN_STALL_LIMIT: usize = 25_000;
+
+/// A recording and its model, with the analyses that all searches share.
+pub(super) struct Problem<'m> {
+    model: &'m Interpreted,
+    /// For each global variable, `true` if code outside the model also uses it, so that a read may return any value.
+    open: Vec<bool>,
+    /// For each process, `true` if it can read an open variable without a mapping macro.
+    reads_open: Vec<bool>,
+    initial: Vec<TraceState>,
+    logs: Logs<'m>,
+    causality: Causality<'m>,
+    contradiction: OnceCell<Option<Contradiction>>,
+}
+
+impl<'m> Problem<'m> {
+    pub(super) fn new(model: &'m Interpreted, recording: &'m Recording, open: Vec<bool>) -> Result<Self, String> {
+        let (logs, initial) = (Logs::new(model, recording)?, model.initial_trace_states()?);
+        let causality = Causality::new(model, recording, &logs, &open);
+        let plain = |n| model.program().plain_globals(model.process(n));
+        let reads_open = (0..logs.steps.len()).map(|n| plain(n).iter().any(|at| open[usize::from(*at)])).collect();
+        Ok(Self { model, open, reads_open, initial, logs, causality, contradiction: OnceCell::new() })
+    }
+
+    /// Returns the sending and the receiving step of each message.
+    pub(super) fn messages(&self) -> Vec<(StepId, StepId)> {
+        self.causality.messages.pairs().map(|(from, to)| (self.logs.id(from), self.logs.id(to))).collect()
+    }
+
+    fn contradiction(&self) -> Option<&Contradiction> {
+        let find = || contradiction::find(self.model, &self.logs, &self.initial, &self.open);
+        self.contradiction.get_or_init(find).as_ref()
+    }
+}
+
+/// The result of one search.
+pub(super) enum Outcome {
+    /// The whole recording matches a behaviour.
+    Matched(Verdict),
+    /// The search found no behaviour. If `is_final` is `true`, there is none.
+    Stuck { divergence: Divergence, is_final: bool },
+}
 
 /// One best-first search for a behaviour that matches a recording.
 pub(super) struct TraceSearch<'m> {
+    problem: &'m Problem<'m>,
     model: &'m Interpreted,
-    /// For each global variable, `true` if code outside the model also uses it, so that a read may return any value.
-    open: &'m [bool],
-    /// For each process of the model, its recorded steps, or `None` if it was not recorded.
-    steps: Vec<Option<&'m [Step]>>,
-    was_killed: Vec<bool>,
-    /// The chronological order of the recorded steps. `ranks[n][i]` is the index that step `i` of process `n` gets when
-    /// the steps of all processes are sorted by timestamp.
+    logs: &'m Logs<'m>,
+    /// The order in which the recorded events are tried. `ranks[n][i]` is the position of event `i` of lane `n`.
     ranks: Vec<Vec<usize>>,
     crashes: CrashAnalysis<'m>,
-    future_reads: FutureReads,
-    /// The fingerprints of all search nodes created so far, for detecting duplicates. Each covers a model state and the
-    /// number of recorded steps that each process has taken.
-    seen: HashSet<Fingerprint>,
+    /// For each message, the number of reads that return it and that no crash has undone.
+    read_counts: Vec<u32>,
+    merges: MergeReplay,
+    /// The latest retained node with each [key](NodeContents::key), for detecting duplicates.
+    seen: HashMap<(u64, u64), usize>,
     nodes: Vec<SearchNode>,
+    /// The index of the first node that has not been considered for dropping its state.
+    first_retained: usize,
     /// The steps that the search has yet to try, highest priority first. An entry holds the priority, the index of a
     /// search node, and an index into that node's list of candidate steps. Among equal priorities, the newest node
     /// comes first.
     queue: BinaryHeap<(i64, usize, Reverse<usize>)>,
     /// The index of the search node that has got furthest through the recording, measured in recorded steps.
     furthest: usize,
-    /// The index of the search node for which `is_hopeless` last returned `false`. It avoids repeating that test until
-    /// the search gets further and `furthest` changes.
-    last_checked: Option<usize>,
-    /// For each process, `true` if the search has not had to guess anything about it. Its local state then follows from
-    /// its own recorded steps alone, whatever other processes do.
-    is_certain: Vec<bool>,
-    total_steps: usize,
-    /// `true` if the recording contains client operations, each with an invocation time and a return time. Operations
-    /// that overlap in time may be matched in either order.
-    has_calls: bool,
+    /// The number of candidates that have been tried and of nodes that have been added.
+    work: usize,
+    /// The value of `work` when `furthest` last changed.
+    work_at_progress: usize,
     heuristics: Heuristics,
     /// `true` if the search never evicts the states of old nodes from memory. This is set when the caller wants the
     /// verdict to include the sequence of model states that matches the recording.
@@ -131,13 +182,10 @@ pub(super) struct TraceSearch<'m> {
 struct SearchNode {
     /// The data needed to continue the search from this node: its model state and the steps to try from there. It is
     /// `None` once the data of an old node has been dropped to save memory.
-    contents: Option<NodeContents>,
+    contents: Option<Box<NodeContents>>,
     /// The number of recorded steps that the path to this node accounts for. Each was either matched by a step of the
     /// model or assumed to be undone by a crash.
     taken: usize,
-    path: PathSummary,
-    /// The parent node, and the process whose step led from the parent to this node. It is `None` for an initial state.
-    parent: Option<(usize, usize)>,
 }
 
 /// The data that the search needs in order to continue from a node. It is dropped from old nodes to save memory.
@@ -145,6 +193,24 @@ struct NodeContents {
     state: TraceState,
     cut: Cut,
     candidates: Vec<Candidate>,
+    path: PathSummary,
+    /// The parent node and the step from there. It is `None` for an initial state.
+    parent: Option<(usize, Transition)>,
+    /// The hash of the cut, and a partial hash of the state. The first node with a cut has 0 instead of the second hash,
+    /// so a search that never backtracks hashes no state.
+    key: (u64, u64),
+    /// The previous node with the same key.
+    same_key: Option<usize>,
+}
+
+/// The kind of step that leads to a node.
+#[derive(Clone, Copy)]
+enum Transition {
+    Recorded(Event),
+    /// A step of this process that no log contains.
+    Unrecorded(usize),
+    /// No step of the model: recorded events were skipped.
+    Skipped,
 }
 
 /// A summary of the path from an initial state to a search node.
@@ -152,6 +218,8 @@ struct NodeContents {
 struct PathSummary {
     /// The number of model steps that the search inserted on the way to this node although no log contains them.
     unrecorded_count: usize,
+    /// The number of recorded merges that were replayed on the way to this node.
+    merge_count: usize,
     /// The number of recorded steps, on the way to this node, whose effects the search assumes were lost in a crash.
     undone: usize,
     /// The sum of the penalties for unlikely assumptions made on the way to this node, such as an assumed crash. A
@@ -165,187 +233,170 @@ struct PathSummary {
     violation: Option<Rc<(usize, Failure)>>,
 }
 
-/// A step that the search can try from a node. The first field of each variant is the index of the process.
+/// A step that the search can try from a node. The first field of each variant is the index of its lane.
 #[derive(Clone, Copy, Debug)]
 enum Candidate {
-    /// The next step in the process's log. The step's mapping macros may have several possible effects, such as
-    /// delivering or losing a message. The second field is the index of the effect to try, where 0 is the most likely.
-    Recorded(usize, usize),
+    /// The next step in the process's log, with the likeliest effect of its mapping macros, such as delivering or losing
+    /// a message.
+    Recorded(usize),
+    /// The same step with each other effect.
+    Alternatives(usize),
+    /// The next recorded merge of a replica.
+    Merge(usize),
     /// Any step that the model allows the process to take. This is tried if the process has no log, or if its log is
     /// used up.
     Unrecorded(usize),
     /// A step that the search inserts because the process's log continues with a restart. It should bring the process
     /// to the label at which it restarted. Usually it is the step with which the model represents a crash.
     Restart(usize),
-    /// The assumption that a crash undid the process's next recorded steps, up to its restart or the end of its log.
-    /// The search skips those steps.
+    /// The assumption that a crash undid the lane's next events, up to the restart or the end of the log. The search
+    /// skips those events.
     Undone(usize),
 }
 
 impl<'m> TraceSearch<'m> {
-    pub(super) fn new(
-        model: &'m Interpreted,
-        recording: &'m Recording,
-        open: &'m [bool],
-        heuristics: Heuristics,
-        keeps_all: bool,
-    ) -> Result<Self, String> {
-        let (mut steps, mut was_killed) = (vec![None; model.process_count()], vec![false; model.process_count()]);
-        for ProcessLog { archetype, id, steps: log, was_killed: killed } in &recording.processes {
-            let n = model.find_process(archetype, id).ok_or_else(|| {
-                format!("the model has no process {archetype}({id}): check the constants in its configuration")
-            })?;
-            for access in log.iter().filter(|step| step.called.is_some()).flat_map(Step::accesses) {
-                if !model.has_access(n, &access) {
-                    return Err(format!("archetype {archetype} has no parameter that matches {access}"));
-                }
-            }
-            steps[n] = Some(&log[..]);
-            was_killed[n] = *killed;
-        }
-        let all =
-            steps.iter().enumerate().flat_map(|(n, log)| log.iter().copied().flatten().zip(0..).map(move |s| (n, s)));
-        let mut order: Vec<_> = all.map(|(n, (step, at))| (step.time, n, at)).collect();
-        order.sort_unstable();
-        let mut ranks: Vec<Vec<usize>> = steps.iter().map(|log| vec![0; log.map_or(0, <[_]>::len)]).collect();
-        order.iter().enumerate().for_each(|(rank, (_, n, at))| ranks[*n][*at] = rank);
-        let is_called = |log: &[Step]| log.iter().any(|step| step.called.is_some());
-        let has_calls = steps.iter().copied().flatten().any(is_called);
-        // A client history is complete, so a client without recorded operations did nothing.
-        let clients: HashSet<_> =
-            recording.processes.iter().filter(|p| is_called(&p.steps)).map(|p| &*p.archetype).collect();
-        for (n, log) in steps.iter_mut().enumerate() {
-            if log.is_none() && clients.contains(model.archetype(n)) {
-                *log = Some(&[]);
-            }
-        }
-        let crashes = CrashAnalysis::new(model, steps.clone());
-        Ok(Self {
+    pub(super) fn new(problem: &'m Problem<'m>, heuristics: Heuristics, keeps_all: bool) -> Self {
+        let Problem { model, logs, causality, .. } = problem;
+        let mut search = Self {
+            problem,
             model,
-            open,
-            future_reads: FutureReads::new(model, &steps, &crashes),
-            crashes,
-            steps,
-            was_killed,
-            ranks,
-            seen: HashSet::new(),
+            logs,
+            ranks: causality.ranks(logs, heuristics.order),
+            crashes: CrashAnalysis::new(model, logs),
+            read_counts: causality.messages.read_counts.clone(),
+            merges: MergeReplay::default(),
+            seen: HashMap::default(),
             nodes: Vec::new(),
+            first_retained: 0,
             queue: BinaryHeap::new(),
             furthest: 0,
-            last_checked: None,
-            is_certain: (0..model.process_count()).map(|n| model.is_isolated(n)).collect(),
-            total_steps: order.len(),
-            has_calls,
+            work: 0,
+            work_at_progress: 0,
             heuristics,
             keeps_all,
             has_skipped: Cell::default(),
-        })
+        };
+        let undone: Vec<_> = search.crashes.undone().collect();
+        undone.into_iter().for_each(|(n, steps)| search.forget_reads(n, steps));
+        search
     }
 
-    /// Runs the search until the whole recording is matched, no candidates remain, or more than `max_states` states
-    /// have been visited.
-    pub(super) fn run(mut self, max_states: usize, on_progress: &mut dyn FnMut(Progress)) -> Result<Verdict, String> {
-        // If sending late helps at all, it needs little backtracking, so give up early.
-        let max_states = if self.heuristics.sends_late { max_states.min(10 * self.total_steps) } else { max_states };
-        let first = self.model.initial_trace_states()?;
-        if first.len() > 1 {
-            // With several initial states, no process's local state is certain.
-            self.is_certain.fill(false);
+    /// Runs the search until the whole recording is matched, no candidates remain, or a limit that `max_states` implies
+    /// is reached. Also returns the recorded step behind each state of the resulting behaviour.
+    pub(super) fn run(
+        mut self,
+        max_states: usize,
+        on_progress: &mut dyn FnMut(Progress),
+    ) -> (Outcome, Vec<Option<StepId>>) {
+        let max_nodes = max_states.saturating_add(self.ranks[self.logs.steps.len()..].iter().map(Vec::len).sum());
+        for state in &self.problem.initial {
+            self.add_node(state.clone(), vec![0; self.ranks.len()], PathSummary::default(), None);
         }
-        for state in first {
-            self.add_node(state, vec![0; self.steps.len()], PathSummary::default(), None);
-        }
+        let mut reported = 0;
         while let Some((_, at, Reverse(n))) = self.queue.pop() {
             // Accept any complete match that violates no invariant, even if another candidate has a higher priority.
-            let furthest = &self.nodes[self.furthest];
-            let is_found = furthest.taken == self.total_steps && furthest.path.violation.is_none();
+            let is_found = self.nodes[self.furthest].taken == self.logs.len
+                && self.contents(self.furthest).is_some_and(|furthest| furthest.path.violation.is_none());
             let at = if is_found { self.furthest } else { at };
-            let SearchNode { contents, taken, path, .. } = &self.nodes[at];
-            if *taken == self.total_steps {
-                let behaviour = self.behaviour(at);
-                return Ok(match &path.violation {
-                    Some(violation) => Verdict::Wrong { steps: violation.0, failure: violation.1.clone(), behaviour },
-                    None => Verdict::Explained {
-                        steps: self.total_steps,
-                        others: path.unrecorded_count,
-                        undone: path.undone,
-                        behaviour,
-                    },
-                });
-            }
-            let Some(NodeContents { candidates, .. }) = contents else {
+            let Some(NodeContents { candidates, path, .. }) = self.contents(at) else {
                 self.has_skipped.set(true);
                 continue;
             };
-            if self.nodes.len() > max_states {
-                return Ok(Verdict::Open(self.divergence()));
+            if self.nodes[at].taken == self.logs.len {
+                let (behaviour, origins) = self.behaviour(at);
+                let (steps, others, undone) = (self.logs.len, path.unrecorded_count, path.undone);
+                let verdict = match &path.violation {
+                    Some(violation) => Verdict::Wrong { steps: violation.0, failure: violation.1.clone(), behaviour },
+                    None => Verdict::Explained { steps, others, undone, behaviour },
+                };
+                return (Outcome::Matched(verdict), origins);
             }
-            // The search is about to backtrack. First test if backtracking can help at all.
-            if at < self.furthest && self.last_checked != Some(self.furthest) {
-                if self.is_hopeless() {
-                    return Ok(Verdict::Unexplained(self.divergence()));
-                }
-                self.last_checked = Some(self.furthest);
+            let stall = self.work - self.work_at_progress;
+            if self.nodes.len() > max_nodes || stall > MIN_STALL_LIMIT.max(max_states / 4) || self.is_hopeless(stall) {
+                self.has_skipped.set(true);
+                break;
             }
             if let Some(candidate) = candidates.get(n).copied() {
-                self.try_candidate(at, n, candidate, on_progress);
+                self.try_candidate(at, n, candidate);
+            }
+            if self.work >= reported + 1_000 {
+                reported = self.work;
+                let (explained, all, states) = (self.nodes[self.furthest].taken, self.logs.len, self.nodes.len());
+                on_progress(Progress { explained, all, states });
             }
         }
-        let divergence = self.divergence();
-        Ok(if self.has_skipped.get() { Verdict::Open(divergence) } else { Verdict::Unexplained(divergence) })
+        let is_final = self.problem.contradiction().is_some() || !self.has_skipped.get();
+        let (divergence, origins) = self.divergence();
+        (Outcome::Stuck { divergence, is_final }, origins)
+    }
+
+    fn contents(&self, at: usize) -> Option<&NodeContents> {
+        self.nodes.get(at)?.contents.as_deref()
+    }
+
+    /// Returns `true` if the search can give up after `stall` units of work without progress, because no amount of
+    /// backtracking would match the recording.
+    fn is_hopeless(&self, stall: usize) -> bool {
+        let is_reached =
+            |step: Event| self.contents(self.furthest).is_some_and(|own| own.cut[step.lane()] as usize == step.index());
+        stall > SUSPICIOUS_STALL
+            && self.problem.contradiction().is_some_and(|own| is_reached(own.step) || stall > 10 * SUSPICIOUS_STALL)
     }
 
     /// Tries one step from the search node with index `at`, and adds a node for each resulting state. `candidate` is
     /// the step, and `n` is its index in the node's list of candidates. The node's next candidate is queued to be tried
     /// later.
-    fn try_candidate(&mut self, at: usize, n: usize, candidate: Candidate, on_progress: &mut dyn FnMut(Progress)) {
-        let SearchNode { contents: Some(contents), .. } = &self.nodes[at] else { return };
-        if let Candidate::Restart(n) = candidate {
+    fn try_candidate(&mut self, at: usize, n: usize, candidate: Candidate) {
+        self.work += 1;
+        if let (Candidate::Restart(n), Some(contents)) = (candidate, self.contents(at)) {
             let first = contents.cut[n] as usize;
             if !self.crashes.can_restart(n, &contents.state, first) && self.infer_undone_steps(n, first) {
                 return;
             }
         }
-        let SearchNode { contents: Some(contents), path, taken, .. } = &self.nodes[at] else { return };
-        let (successors, has_others) = self.successors(candidate, contents);
-        let (Candidate::Recorded(actor, _)
-        | Candidate::Unrecorded(actor)
-        | Candidate::Restart(actor)
-        | Candidate::Undone(actor)) = candidate;
-        if successors.len() > 1 || !matches!(candidate, Candidate::Recorded(..)) {
-            self.is_certain[actor] = false;
-        }
-        let is_restart = matches!(candidate, Candidate::Restart(_));
+        let cost = self.candidate_cost(at, n);
+        let Some(mut contents) = self.nodes[at].contents.take() else { return };
+        let Successors { states, cut, transition, has_other_effects } = self.successors(candidate, &contents);
+        let skipped = self.step_count(&cut) - self.nodes[at].taken;
+        let path = &contents.path;
         let path = PathSummary {
-            unrecorded_count: path.unrecorded_count
-                + usize::from(is_restart || matches!(candidate, Candidate::Unrecorded(_))),
-            cost: path.cost + self.candidate_cost(at, n),
-            restarting: if is_restart { path.restarting + 1 } else { 0 },
-            ..path.clone()
+            unrecorded_count: path.unrecorded_count + usize::from(matches!(transition, Transition::Unrecorded(_))),
+            merge_count: path.merge_count + usize::from(matches!(candidate, Candidate::Merge(_))),
+            undone: path.undone + if matches!(candidate, Candidate::Undone(_)) { skipped } else { 0 },
+            cost: path.cost + cost,
+            restarting: if matches!(candidate, Candidate::Restart(_)) { path.restarting + 1 } else { 0 },
+            violation: path.violation.clone(),
         };
-        let is_recorded = |candidate: &Candidate| matches!(candidate, Candidate::Recorded(..));
-        // In a strict search, a recorded step that matches rules out the node's other recorded steps.
-        let is_strict = self.heuristics.is_strict && !self.has_calls;
-        let (is_taken, taken) = (is_strict && is_recorded(&candidate) && !successors.is_empty(), *taken);
-        let mut others =
-            (n + 1..contents.candidates.len()).filter(|n| !is_taken || !is_recorded(&contents.candidates[*n]));
-        let next = others.next();
-        if let (Candidate::Recorded(process, nth), true) = (candidate, has_others && !successors.is_empty()) {
-            self.add_candidate(at, Candidate::Recorded(process, nth + 1));
+        // In a strict search, a recorded event that matches rules out the node's other recorded events.
+        let is_recorded = |candidate: &Candidate| matches!(candidate, Candidate::Recorded(_) | Candidate::Merge(_));
+        let is_taken =
+            self.heuristics.is_strict && !self.logs.has_calls && is_recorded(&candidate) && !states.is_empty();
+        // The alternative effects have their own entry in the queue.
+        let is_alternative = |candidate: &Candidate| matches!(candidate, Candidate::Alternatives(_));
+        let candidates = &mut contents.candidates;
+        let next = (n + 1..candidates.len()).find(|n| !is_taken || !is_recorded(&candidates[*n]));
+        if next.unwrap_or(candidates.len()) > n + 1 {
+            self.has_skipped.set(true);
         }
-        if let Some(next) = next {
-            self.queue.push((self.priority(at, next), at, Reverse(next)));
+        let next = next.filter(|next| !is_alternative(&candidate) && !is_alternative(&candidates[*next]));
+        let mut alternative = None;
+        if let (Candidate::Recorded(process), true) = (candidate, has_other_effects) {
+            alternative = Some(candidates.len());
+            candidates.push(Candidate::Alternatives(process));
         }
-        for (state, cut) in successors {
-            let undone = if matches!(candidate, Candidate::Undone(_)) { count(&cut) - taken } else { 0 };
-            self.add_node(state, cut, PathSummary { undone: path.undone + undone, ..path.clone() }, Some((at, actor)));
-            if self.nodes.len().is_multiple_of(1_000) {
-                on_progress(Progress {
-                    explained: self.nodes[self.furthest].taken,
-                    all: self.total_steps,
-                    states: self.nodes.len(),
-                });
-            }
+        self.nodes[at].contents = Some(contents);
+        for n in alternative.into_iter().chain(next) {
+            self.queue.push((self.priority(at, n), at, Reverse(n)));
+        }
+        for state in states {
+            self.add_node(state, cut.clone(), path.clone(), Some((at, transition)));
+        }
+    }
+
+    /// Stops expecting the delivery of the messages that these `steps` of process `n` read, because a crash undid them.
+    fn forget_reads(&mut self, n: usize, steps: std::ops::Range<usize>) {
+        for (message, _) in steps.flat_map(|at| self.problem.causality.messages.sources(Event::new(n, at))) {
+            self.read_counts[message] = self.read_counts[message].saturating_sub(1);
         }
     }
 
@@ -358,109 +409,111 @@ impl<'m> TraceSearch<'m> {
     /// An undone step is left out of the model's behaviour, so it cannot consume the messages that it read. The model
     /// has to lose those messages instead. The search therefore rewinds to a node before they were sent.
     fn infer_undone_steps(&mut self, n: usize, first: usize) -> bool {
-        let survivor = |(at, node): (usize, &SearchNode)| {
-            let NodeContents { state, cut, .. } = node.contents.as_ref()?;
+        let survivor = |at: usize| {
+            let NodeContents { state, cut, .. } = self.contents(at)?;
             let surviving = cut[n] as usize;
             (surviving < first && first - surviving <= MAX_UNDONE_STEPS && self.crashes.can_restart(n, state, first))
                 .then_some((surviving, at))
         };
-        let Some((surviving, last)) = self.nodes.iter().enumerate().filter_map(survivor).max() else { return false };
+        let retained = self.first_retained..self.nodes.len();
+        let Some((surviving, last)) = retained.clone().filter_map(survivor).max() else { return false };
         let early = self.nodes[last].taken.saturating_sub(MAX_MESSAGE_AGE);
-        let is_kept = |at: &usize| self.nodes[*at].contents.is_some();
-        let back = (0..last).rev().find(|at| self.nodes[*at].taken <= early && is_kept(at));
-        let (Some(back), Some(steps)) = (back.or_else(|| (0..last).find(is_kept)), self.steps[n]) else { return false };
+        let back = (retained.start..last).rev().find(|at| self.nodes[*at].taken <= early).unwrap_or(retained.start);
         if !self.crashes.mark_undone(n, surviving) {
             return false;
         }
-        (surviving..first).for_each(|at| self.future_reads.forget(self.model, (n, at as u32), &steps[at]));
+        self.forget_reads(n, surviving..first);
         // Explore the later nodes again, now that different messages are expected to be lost.
-        self.queue.retain(|(_, at, _)| *at < back);
+        self.queue.retain(|(_, at, _)| (retained.start..back).contains(at));
         self.queue.push((self.priority(back, 0), back, Reverse(0)));
         self.seen.clear();
-        (self.furthest, self.last_checked) = (back, None);
+        (self.furthest, self.work_at_progress) = (back, self.work);
         self.has_skipped.set(true);
         true
     }
 
-    /// Returns `true` if the search can give up, because no amount of backtracking would match the recording.
-    ///
-    /// The test looks at the node that has matched the most recorded steps. It succeeds if some process cannot take its
-    /// next recorded step there, regardless of what the other processes did earlier.
-    fn is_hopeless(&self) -> bool {
-        let Some(NodeContents { state, cut, .. }) = &self.nodes[self.furthest].contents else { return false };
-        let is_impossible = |n: usize| {
-            let step = self.next_step(n, cut).filter(|step| !step.starts_again)?;
-            let is_at_label = *self.model.name_and_label(n, state).1 == *step.label;
-            let successors =
-                || self.model.recorded_successors(n, state, (cut[n], &step.accesses()), &Effects::default()).0;
-            Some(!is_at_label || successors().is_empty())
+    /// Returns the key of a new node, or `None` if a retained node has the same `state` and `cut`.
+    fn new_key(&self, state: &TraceState, cut: &Cut) -> Option<(u64, u64)> {
+        let is_known = |key| {
+            let latest = self.seen.get(&key).and_then(|at| self.contents(*at));
+            let mut nodes = std::iter::successors(latest, |own| self.contents(own.same_key?));
+            nodes.any(|own| own.cut == *cut && own.state == *state)
         };
-        let mut certain = (0..cut.len()).filter(|n| self.is_certain[*n] && self.in_doubt_count(*n, cut) == 0);
-        certain.any(|n| is_impossible(n) == Some(true))
-    }
-
-    /// Adds `candidate` to the steps that can be tried from the search node with index `at`, and puts it in the
-    /// priority queue. Does nothing if the node's state has been dropped from memory.
-    fn add_candidate(&mut self, at: usize, candidate: Candidate) {
-        let Some(NodeContents { candidates, .. }) = &mut self.nodes[at].contents else { return };
-        candidates.push(candidate);
-        let n = candidates.len() - 1;
-        self.queue.push((self.priority(at, n), at, Reverse(n)));
-    }
-
-    /// Adds a node to the search tree, and checks the model's invariants in the node's `state`. `cut` is the number of
-    /// recorded steps that each process has taken. Does nothing if the search has already visited the same state with
-    /// the same `cut`.
-    fn add_node(&mut self, state: TraceState, cut: Cut, mut path: PathSummary, parent: Option<(usize, usize)>) {
-        if !self.seen.insert(Fingerprint::of_value(&(&state.keys, &cut))) {
-            return;
+        let first = (FixedState::default().hash_one(cut), 0);
+        if !self.seen.contains_key(&first) {
+            return Some(first);
         }
-        let (at, taken) = (self.nodes.len(), count(&cut));
+        (!is_known(first)).then(|| (first.0, self.model.partial_hash(state) | 1)).filter(|key| !is_known(*key))
+    }
+
+    /// Adds a node to the search tree, and checks the model's invariants in the node's `state`. Does nothing if the
+    /// search has already visited the same state with the same `cut`.
+    fn add_node(&mut self, state: TraceState, cut: Cut, mut path: PathSummary, parent: Option<(usize, Transition)>) {
+        self.work += 1;
+        let Some(key) = self.new_key(&state, &cut) else { return };
+        let (at, taken) = (self.nodes.len(), self.step_count(&cut));
         if path.violation.is_none() {
             path.violation = self.model.check_invariants(&state).err().map(|failure| Rc::new((taken, failure)));
         }
-        let candidates = self.candidates(&state, &cut);
-        self.nodes.push(SearchNode { contents: Some(NodeContents { state, cut, candidates }), taken, path, parent });
-        self.queue.push((self.priority(at, 0), at, Reverse(0)));
-        if taken > self.nodes[self.furthest].taken {
-            self.furthest = at;
+        let progress = |own: &NodeContents| (self.nodes[self.furthest].taken, own.path.merge_count);
+        if Some((taken, path.merge_count)) > self.contents(self.furthest).map(progress) {
+            (self.furthest, self.work_at_progress) = (at, self.work);
         }
-        if let Some(old) = at.checked_sub(MAX_RETAINED_NODES).filter(|old| *old != self.furthest && !self.keeps_all) {
-            self.nodes[old].contents = None;
+        let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));
+        let contents = Some(Box::new(NodeContents { state, cut, candidates, path, parent, key, same_key }));
+        self.nodes.push(SearchNode { contents, taken });
+        self.queue.push((self.priority(at, 0), at, Reverse(0)));
+        self.drop_old_nodes();
+    }
+
+    fn drop_old_nodes(&mut self) {
+        let horizon = self.nodes[self.furthest].taken.saturating_sub(MAX_BACKTRACKING);
+        while self.nodes[self.first_retained].taken < horizon
+            || self.nodes.len() - self.first_retained > MAX_RETAINED_NODES
+        {
+            let old = self.first_retained;
+            if let Some(contents) = self.nodes[old].contents.take_if(|_| old != self.furthest && !self.keeps_all) {
+                if self.seen.get(&contents.key) == Some(&old) {
+                    self.seen.remove(&contents.key);
+                }
+            }
+            if old + 1 == self.nodes.len() {
+                break;
+            }
+            self.first_retained += 1;
         }
     }
 
+    /// Returns the number of recorded steps that all processes together have taken at `cut`.
+    fn step_count(&self, cut: &Cut) -> usize {
+        cut[..self.logs.steps.len()].iter().map(|n| *n as usize).sum()
+    }
+
     /// Returns the priority of the candidate step with index `n` in the search node `at`. Higher priorities are tried
-    /// first. The priority is the number of recorded steps matched so far, minus penalties for guesses such as an
+    /// first. The priority is the number of recorded events matched so far, minus penalties for guesses such as an
     /// assumed crash.
     fn priority(&self, at: usize, n: usize) -> i64 {
-        let SearchNode { taken, path, .. } = &self.nodes[at];
-        (taken - path.undone) as i64 - (path.cost + self.candidate_cost(at, n)) as i64
+        let Some(NodeContents { path, .. }) = self.contents(at) else { return i64::MIN };
+        (self.nodes[at].taken + path.merge_count - path.undone) as i64 - (path.cost + self.candidate_cost(at, n)) as i64
     }
 
     /// Returns the penalty that is subtracted from the priority of the candidate step with index `n` in the search node
     /// `at`. The less likely the step is to have happened in the recorded run, the higher the penalty.
     fn candidate_cost(&self, at: usize, n: usize) -> usize {
-        let SearchNode { contents: Some(NodeContents { cut, candidates, .. }), path, .. } = &self.nodes[at] else {
-            return 0;
-        };
+        let Some(NodeContents { cut, candidates, path, .. }) = self.contents(at) else { return 0 };
         match candidates.get(n) {
             // A process that lost its local variables most likely took the model's crash step, so prefer that step.
-            Some(Candidate::Recorded(..)) if matches!(candidates[0], Candidate::Restart(_)) => GUESS_COST,
+            Some(Candidate::Recorded(_) | Candidate::Merge(_)) if matches!(candidates[0], Candidate::Restart(_)) => {
+                GUESS_COST
+            }
             Some(Candidate::Undone(n)) if self.is_next_step_undone(*n, cut) => 0,
-            Some(Candidate::Recorded(n, 0)) if self.is_next_step_undone(*n, cut) => GUESS_COST,
+            Some(Candidate::Recorded(n)) if self.is_next_step_undone(*n, cut) => GUESS_COST,
             Some(Candidate::Restart(_)) if path.restarting == 0 => CRASH_COST,
             Some(Candidate::Undone(_)) => CRASH_COST,
             // These guesses insert an unrecorded step. For a restart, that is an extra step before the crash step.
             Some(Candidate::Restart(_) | Candidate::Unrecorded(_)) => GUESS_COST,
-            Some(Candidate::Recorded(_, 1..)) => ALTERNATIVE_EFFECTS_COST,
-            Some(Candidate::Recorded(..)) | None => 0,
+            Some(Candidate::Alternatives(_)) => ALTERNATIVE_EFFECTS_COST,
+            Some(Candidate::Recorded(_) | Candidate::Merge(_)) | None => 0,
         }
     }
-}
-
-/// Returns the number of recorded steps that all processes together have taken. `cut` holds the number for each
-/// process.
-fn count(cut: &Cut) -> usize {
-    cut.iter().map(|n| *n as usize).sum()
 }

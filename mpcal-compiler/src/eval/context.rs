@@ -12,15 +12,18 @@ use mpcal_values::operators as rt;
 use mpcal_values::Value;
 
 use super::branches::Branch;
+use super::choices::Replay;
+use super::direct::Direct;
 use super::fault::{location, Eval, Fault};
 use super::inputs::Input;
 use super::lower::parameter;
+use super::mismatch::Guard;
 use super::paths::PathLog;
 use super::program::{Process, Program, VariableLocation};
 use super::section::Transition;
 use super::step_matching::StepMatcher;
 use crate::base::source::Span;
-use crate::ir::resolved::{BoundId, Expr, VariableId};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, VariableId};
 
 /// The variable and the value that `$variable` and `$value` refer to while a mapping macro is executing.
 #[derive(Clone)]
@@ -60,11 +63,15 @@ pub(super) struct EvalContext<'r> {
     pub(super) new_arms: Vec<usize>,
     /// The matcher that checks execution paths against a logged step's reads and writes. Only trace validation sets it.
     pub(super) matcher: Option<StepMatcher<'r>>,
-    /// A bound name and a value, which force the `with` statement that binds this name to try only this value. Only
-    /// trace validation sets it.
-    pub(super) forced_choice: Option<(BoundId, Value)>,
-    /// The result that the read being replayed must have. Only trace validation sets it.
-    pub(super) recorded_read: Option<Value>,
+    /// The state that only trace validation needs. A real run has any number of faults, so with this state the standard
+    /// macros spend no budget.
+    pub(super) replay: Option<Replay>,
+    /// The statement that blocked the current path inside a mapping macro.
+    pub(super) macro_guard: Option<Guard>,
+    /// The value that a replayed read has yielded instead of the logged one.
+    pub(super) other_result: Option<Value>,
+    /// `true` if the current path has tried to use a value that is unknown in an [isolated](super::isolation) replay.
+    pub(super) used_unknown: Cell<bool>,
     /// The global variables that the current path has assigned, with their values from before the step.
     old_values: Vec<(u16, Value)>,
     /// The values that global variables had when the step under trace validation began, as (variable index, value).
@@ -73,8 +80,6 @@ pub(super) struct EvalContext<'r> {
     /// before the whole step. Each execution path therefore starts with a copy of this list in `old_values`. In any
     /// other evaluation, the list is empty.
     pub(super) step_start_values: Vec<(u16, Value)>,
-    /// `true` during trace validation. A real run has any number of faults, so the standard macros spend no budget.
-    pub(super) keeps_budgets: bool,
     /// The source locations at which execution paths blocked, or `None` if these locations are not collected.
     pub(super) blocked_at: Option<Vec<Span>>,
     /// The record of the current path's decisions and accesses, or `None` if they are not recorded.
@@ -109,14 +114,20 @@ impl<'r> EvalContext<'r> {
             mapped: None,
             yielded: None,
             matcher: None,
-            forced_choice: None,
-            recorded_read: None,
+            replay: None,
+            macro_guard: None,
+            other_result: None,
+            used_unknown: Cell::new(false),
             old_values: Vec::new(),
             step_start_values: Vec::new(),
-            keeps_budgets: false,
             blocked_at: None,
             path: None,
         }
+    }
+
+    /// Creates a context like [`new`](Self::new), for trace validation.
+    pub(super) fn for_replay(program: &'r Program, globals: &[Value], process: &Process) -> Self {
+        Self { replay: Some(Replay::default()), ..Self::new(program, globals.to_vec(), process.clone()) }
     }
 
     /// Returns the current values of the global variables.
@@ -138,6 +149,11 @@ impl<'r> EvalContext<'r> {
         self.old_values.clone_from(&self.step_start_values);
         (self.mapped, self.yielded) = (None, None);
         self.matcher.iter_mut().for_each(StepMatcher::reset);
+        if let Some(replay) = &mut self.replay {
+            replay.bound.clear();
+            (replay.hint_count, self.macro_guard) = (0, None);
+            self.used_unknown.set(false);
+        }
     }
 
     /// Returns the sorted indices of the global variables that this evaluation has read or written on any execution
@@ -170,7 +186,23 @@ impl<'r> EvalContext<'r> {
         }
         let frame = self.process.stack.last().and_then(|frame| frame.locals.get(&id));
         let found = frame.or_else(|| self.process.locals.get(&id));
-        found.ok_or_else(|| format!("variable {} is not in scope", self.program.model.variable(id).name).into())
+        found.ok_or_else(|| self.unknown(id))
+    }
+
+    /// Returns the error for the use of a variable that has no value.
+    #[cold]
+    pub(super) fn unknown(&self, id: VariableId) -> Fault {
+        self.used_unknown.set(true);
+        format!("variable {} is not in scope", self.program.model.variable(id).name).into()
+    }
+
+    /// Fails if `id` is a global variable and the step is replayed in isolation.
+    fn check_known(&self, id: VariableId) -> Eval<()> {
+        let is_isolated = self.matcher.as_ref().is_some_and(StepMatcher::is_isolated);
+        match self.program.location(id) {
+            VariableLocation::Global(_) if is_isolated => Err(self.unknown(id)),
+            _ => Ok(()),
+        }
     }
 
     /// Assigns `value` to the global variable with index `at`. The first assignment on an execution path also saves the
@@ -185,11 +217,12 @@ impl<'r> EvalContext<'r> {
 
     /// Returns the value of an input. As in TLC, an expression that mentions a global variable sees its value from
     /// before the current step.
-    fn input(&self, input: Input) -> Eval<&Value> {
+    pub(super) fn input(&self, input: Input) -> Eval<&Value> {
         match input {
             Input::SelfId => Ok(&self.process.id),
             Input::MappedVariable => {
                 let mapped = self.mapped.as_ref().ok_or("`$variable` is used outside a mapping macro")?;
+                self.check_known(mapped.variable)?;
                 part(self.variable(mapped.variable)?, &mapped.indices)
             }
             Input::MappedValue => {
@@ -197,6 +230,7 @@ impl<'r> EvalContext<'r> {
                 value.ok_or_else(|| "`$value` is used outside a `write` body".into())
             }
             Input::Variable(id) => {
+                self.check_known(id)?;
                 let old = match self.program.location(id) {
                     VariableLocation::Global(at) => self.old_values.iter().find(|(changed, _)| *changed == at),
                     VariableLocation::Local | VariableLocation::Observed(_) => None,
@@ -214,6 +248,31 @@ impl<'r> EvalContext<'r> {
     pub(super) fn bind(&mut self, id: BoundId, value: Eval<Handle>) {
         self.deferred.extend(value.as_ref().err().filter(|fault| fault.used_at.is_some()).cloned());
         self.session().bind(LocalId(id.0), value.map_err(deferred));
+        if let Some(replay) = &mut self.replay {
+            replay.bound.push((id, None));
+        }
+    }
+
+    /// Binds a name like [`bind`](Self::bind). Trace validation imports the value only if an expression needs that.
+    pub(super) fn bind_value(&mut self, id: BoundId, value: Eval<Value>) {
+        match (&mut self.replay, value) {
+            (Some(replay), Ok(value)) => replay.bound.push((id, Some(value))),
+            (_, value) => {
+                let value = value.map(|value| self.session().import(&value));
+                self.bind(id, value);
+            }
+        }
+    }
+
+    /// Returns the value of a name that a statement has bound, unless only the session has it.
+    pub(super) fn bound_value(&self, id: BoundId) -> Option<&Value> {
+        self.replay.as_ref()?.bound.iter().rfind(|(own, _)| *own == id)?.1.as_ref()
+    }
+
+    /// Returns the value of `e` during trace validation, if the [shortcut](super::direct) can compute it.
+    #[inline]
+    pub(super) fn shortcut(&self, e: &Expr) -> Option<Value> {
+        self.replay.as_ref().and_then(|_| Direct::new(self).value(e).ok())
     }
 
     /// Evaluates an outermost expression of the program, and returns the result of `finish` for its value.
@@ -234,6 +293,16 @@ impl<'r> EvalContext<'r> {
             let value = self.input(*input).map(|value| session.import(value));
             session.bind(parameter(&self.program.model, *input), value.map_err(deferred));
         }
+        if self.replay.is_some() {
+            e.any(&mut |e| {
+                if let ExprKind::Bound(id) | ExprKind::CallBound(id, _) = e.kind {
+                    if let Some(value) = self.bound_value(id).map(|value| session.import(value)) {
+                        session.bind(LocalId(id.0), Ok(value));
+                    }
+                }
+                false
+            });
+        }
         entry.index
     }
 
@@ -245,11 +314,14 @@ impl<'r> EvalContext<'r> {
     }
 
     pub(super) fn eval(&self, e: &Expr) -> Eval<Value> {
-        self.evaluate(e, Session::export)
+        self.shortcut(e).map_or_else(|| self.evaluate(e, Session::export), Ok)
     }
 
     pub(super) fn truth(&self, e: &Expr) -> Eval<bool> {
-        self.evaluate(e, Session::truth)
+        match self.shortcut(e) {
+            Some(Value::Bool(holds)) => Ok(holds),
+            _ => self.evaluate(e, Session::truth),
+        }
     }
 
     pub(super) fn elements(&self, set: &Expr) -> Eval<Vec<Value>> {

@@ -178,7 +178,7 @@ impl EvalContext<'_> {
     /// Returns the value of `name` if it stands for an opaque set and a logged read is being replayed: the set's
     /// samples, and its elements in the result of the read.
     pub(super) fn recorded_set(&self, name: BoundId) -> Option<Value> {
-        let result = self.recorded_read.as_ref()?;
+        let result = self.replay.as_ref()?.read.as_ref()?;
         let (_, id) = self.program.narrowed_sets.iter().find(|(own, _)| *own == name)?;
         let constant = &self.program.model.constants[id.index()];
         let mut elements = match constant.given.as_ref() {

@@ -268,7 +268,7 @@ impl<'r> EvalContext<'r> {
         parameter: VariableId,
         indices: Vec<Value>,
         body: &'r [Step],
-    ) -> Result<Eval<Handle>, PathStop> {
+    ) -> Result<Eval<Value>, PathStop> {
         let target = self.target(parameter);
         let yielded = match self.scripted(&target)? {
             Some(value) => Some(Ok(value)),
@@ -278,7 +278,7 @@ impl<'r> EvalContext<'r> {
         if let Ok(value) = &yielded {
             self.log_access(false, parameter, indices, value.clone());
         }
-        Ok(yielded.map(|value| self.session().import(&value)))
+        Ok(yielded)
     }
 
     /// Writes to a `ref` parameter, and records the access.

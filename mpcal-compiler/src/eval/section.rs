@@ -12,6 +12,7 @@ use mpcal_values::Value;
 use super::branches::Branch;
 use super::context::{part, EvalContext, MappingContext};
 use super::fault::{Eval, Fault};
+use super::mismatch::Guard;
 use super::paths::Site;
 use super::program::{CallFrame, Pc, Process, Program, Referent, State, VariableLocation};
 use super::step_matching::StepMatcher;
@@ -74,10 +75,23 @@ impl Program {
         process: &Process,
         max_paths: usize,
     ) -> (Vec<Transition>, bool) {
+        self.hinted_transitions(globals, process, &[], max_paths)
+    }
+
+    /// Returns those [successful transitions](Self::successful_transitions) in which the first `with (x \in S)`
+    /// statements choose the `hints`, in this order.
+    #[must_use]
+    pub fn hinted_transitions(
+        &self,
+        globals: &[Value],
+        process: &Process,
+        hints: &[Value],
+        max_paths: usize,
+    ) -> (Vec<Transition>, bool) {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return (Vec::new(), true) };
-        let (mut run, mut transitions) = (EvalContext::new(self, globals.to_vec(), process.clone()), Vec::new());
+        let (mut run, mut transitions) = (EvalContext::for_replay(self, globals, process), Vec::new());
         let mut remaining = max_paths;
-        run.keeps_budgets = true;
+        run.replay_mut().hints = hints.to_vec();
         run.each_path(globals, process, |run| {
             if remaining == 0 {
                 return ControlFlow::Break(());
@@ -110,7 +124,7 @@ impl Program {
             return (successors, matcher);
         };
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
-        (run.keeps_budgets, run.matcher) = (matcher.is_some(), matcher);
+        (run.replay, run.matcher) = (matcher.as_ref().map(|_| Default::default()), matcher);
         run.each_path(globals, process, |run| {
             let result = run.block(&section.block);
             match result.and_then(|()| run.check_logged_step(globals, process)) {
@@ -121,7 +135,7 @@ impl Program {
                 Err(PathStop::Blocked) => {}
                 Err(PathStop::Failed(fault)) => match &mut run.matcher {
                     // The logged step succeeded, so a path that fails cannot be the logged one.
-                    Some(matcher) => drop(matcher.reject(|| fault.message)),
+                    Some(matcher) => matcher.fail(fault, run.used_unknown.get()),
                     None => {
                         successors.fault = Some(fault.or_at(section.span));
                         return ControlFlow::Break(());
@@ -192,7 +206,7 @@ impl<'r> EvalContext<'r> {
     ///
     /// The field `plan` lists the choices that the current execution path must take. Past the end of that list, the
     /// first alternative is chosen. If `count` is 0, the path is blocked.
-    fn choose(&mut self, count: usize) -> Result<usize, PathStop> {
+    pub(super) fn choose(&mut self, count: usize) -> Result<usize, PathStop> {
         if count == 0 {
             return Err(PathStop::Blocked);
         }
@@ -207,7 +221,7 @@ impl<'r> EvalContext<'r> {
     /// same way, its elements are normally reused instead of evaluating `set` again.
     fn pick(&mut self, set: &Expr, mut keep: impl FnMut(&mut Self, Handle) -> bool) -> Result<Handle, PathStop> {
         let at = self.trace.len();
-        if at >= self.plan.len() || self.matcher.is_some() {
+        if at >= self.plan.len() {
             let mut elements = self.evaluate(set, Session::elements)?;
             elements.retain(|element| keep(self, *element));
             self.options.resize_with(at + 1, Vec::new);
@@ -221,7 +235,7 @@ impl<'r> EvalContext<'r> {
     ///
     /// A `with` runs them for each element before it chooses one, so that the section does not run again from its start
     /// for an element that blocks.
-    fn filter_of(&self, steps: &'r [Step]) -> &'r [Step] {
+    pub(super) fn filter_of(&self, steps: &'r [Step]) -> &'r [Step] {
         let is_pure = |step: &&Step| match step {
             Step::Read { parameter, .. } => self.target(*parameter).mapping.is_none(),
             step => matches!(step, Step::Let { .. } | Step::Await(_)),
@@ -341,7 +355,7 @@ impl<'r> EvalContext<'r> {
         }
     }
 
-    fn steps(&mut self, list: &'r [Step]) -> Result<(), PathStop> {
+    pub(super) fn steps(&mut self, list: &'r [Step]) -> Result<(), PathStop> {
         (1..).zip(list).try_for_each(|(next, s)| self.step(s, &list[next..]).map_err(|stop| self.record_stop(s, stop)))
     }
 
@@ -360,6 +374,12 @@ impl<'r> EvalContext<'r> {
                     if !waits.contains(&at) {
                         waits.push(at);
                     }
+                }
+                match (step, &self.mapped, &mut self.matcher) {
+                    (Step::Await(e), Some(_), _) => self.macro_guard = Some(Guard::Await(e.span)),
+                    (Step::Pick { set, .. }, Some(_), _) => self.macro_guard = Some(Guard::With(set.span)),
+                    (Step::Pick { set, .. }, None, Some(matcher)) => matcher.block(Guard::With(set.span)),
+                    _ => {}
                 }
                 PathStop::Blocked
             }
@@ -382,23 +402,16 @@ impl<'r> EvalContext<'r> {
     /// Executes `step`, which the steps in `rest` follow.
     fn step(&mut self, step: &'r Step, rest: &'r [Step]) -> Result<(), PathStop> {
         match step {
-            Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => {
-                let set = self.session().import(&set);
-                self.bind(*bound, Ok(set));
+            Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => self.bind_value(*bound, Ok(set)),
+            Step::Let { bound, value, .. } if let Some(value) = self.shortcut(value) => {
+                self.bind_value(*bound, Ok(value))
             }
             Step::Let { bound, value, .. } => {
                 // As in TLC, an error in the value is reported only when the name is used.
                 let value = self.evaluate(value, |_, value| Ok(value));
                 self.bind(*bound, value);
             }
-            Step::Pick { bound, set } if self.forced_choice.as_ref().is_some_and(|(name, _)| name == bound) => {
-                let Some((_, value)) = self.forced_choice.clone() else { return Err(PathStop::Blocked) };
-                let value = self.session().import(&value);
-                if !self.evaluate(set, |session, set| session.contains(set, value))? {
-                    return Err(PathStop::Blocked);
-                }
-                self.bind(*bound, Ok(value));
-            }
+            Step::Pick { bound, set } if self.replay.is_some() => self.replay_pick(*bound, set, rest)?,
             Step::Pick { bound, set } => {
                 let filter = self.filter_of(rest);
                 let element = self.pick(set, |run, element| {
@@ -409,15 +422,15 @@ impl<'r> EvalContext<'r> {
                 self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {
-                let value = self.read(*parameter, indices)?.map_err(|fault| self.used_at(*parameter, *span, fault));
-                self.bind(*bound, value);
+                let value = self.read(*span, *parameter, indices)?;
+                self.bind_value(*bound, value.map_err(|fault| self.used_at(*parameter, *span, fault)));
             }
             Step::Write { parameter, indices, value, span, .. } => {
-                self.check_write(*parameter)?;
+                self.check_write(*span, *parameter)?;
                 let value = self.eval(value)?;
                 self.write(*span, *parameter, indices, value)?;
             }
-            Step::Assign { variable, .. } if self.keeps_budgets && self.program.model.is_budget(*variable) => {}
+            Step::Assign { variable, .. } if self.replay.is_some() && self.program.model.is_budget(*variable) => {}
             Step::Assign { variable, path, value, span, .. } => {
                 let value = self.eval(value)?;
                 let path = self.path(path)?;
@@ -434,7 +447,7 @@ impl<'r> EvalContext<'r> {
                 self.yielded = Some(self.eval(e));
             }
             Step::Await(e) => {
-                if !self.truth(e)? {
+                if !self.truth(e)? && !self.matcher.as_mut().is_some_and(|matcher| matcher.passes_over(e.span)) {
                     return Err(PathStop::Blocked);
                 }
             }
@@ -497,17 +510,18 @@ impl<'r> EvalContext<'r> {
     ///
     /// An outer `Err` stops the execution path at once. An inner `Err`, such as an index outside the domain, is
     /// deferred: as with a `with` binding, it is reported only if the value is used.
-    fn read(&mut self, parameter: VariableId, indices: &'r [Expr]) -> Result<Eval<Handle>, PathStop> {
+    fn read(&mut self, span: Span, parameter: VariableId, indices: &'r [Expr]) -> Result<Eval<Value>, PathStop> {
         let target = self.target(parameter);
         let Some(mapping) = target.mapping else {
-            let read =
-                |indices: Vec<Value>| Ok(self.session().import(part(self.variable(target.variable)?, &indices)?));
-            return Ok(self.indices(indices).and_then(read));
+            return match self.indices(indices) {
+                Ok(indices) if self.matcher.is_some() => self.match_plain_read(span, target.variable, indices),
+                indices => Ok(indices.and_then(|indices| part(self.variable(target.variable)?, &indices).cloned())),
+            };
         };
         let indices = self.indices(indices)?;
-        let recorded = self.match_mapped_access(&target, &indices, None)?;
+        let recorded = self.match_mapped_access(span, &target, &indices, None)?;
         if let (Some(value), true) = (&recorded, self.is_global(&target)) {
-            return Ok(Ok(self.session().import(value)));
+            return Ok(Ok(value.clone()));
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].read;
         if self.path.is_some() {
@@ -516,10 +530,10 @@ impl<'r> EvalContext<'r> {
         let yielded = self.mapping(target.variable, indices, None, body)?;
         let yielded = yielded.ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))?;
         match recorded {
-            Some(value) if yielded.as_ref() != Ok(&value) => Err(self.reject_path(|| {
+            Some(value) if yielded.as_ref() != Ok(&value) => Err(self.reject_path(span, || {
                 format!("a read of {value} was recorded, but the mapping macro yields a different value")
             })),
-            _ => Ok(yielded.map(|value| self.session().import(&value))),
+            _ => Ok(yielded),
         }
     }
 
@@ -529,8 +543,11 @@ impl<'r> EvalContext<'r> {
             return self.logged_write(span, parameter, indices, value);
         }
         let target = self.target(parameter);
-        let Some(mapping) = target.mapping else { return Ok(self.assign(span, target.variable, &indices, value)?) };
-        if self.match_mapped_access(&target, &indices, Some(&value))?.is_some() && self.is_global(&target) {
+        let Some(mapping) = target.mapping else {
+            self.matcher.iter_mut().for_each(|matcher| matcher.note_write(span, target.variable, &indices));
+            return Ok(self.assign(span, target.variable, &indices, value)?);
+        };
+        if self.match_mapped_access(span, &target, &indices, Some(&value))?.is_some() && self.is_global(&target) {
             return Ok(());
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].write;
@@ -558,7 +575,8 @@ impl<'r> EvalContext<'r> {
 
     /// Assigns `value` to the element of a variable at `path`, or to the whole variable if `path` is empty.
     pub(super) fn assign(&mut self, span: Span, id: VariableId, path: &[Value], value: Value) -> Eval<()> {
-        let new = self.update(span, self.variable(id)?, path, value)?;
+        // An isolated replay may not know the old value.
+        let new = if path.is_empty() { value } else { self.update(span, self.variable(id)?, path, value)? };
         if let VariableLocation::Global(at) = self.program.location(id) {
             self.set_global(at, new);
             return Ok(());

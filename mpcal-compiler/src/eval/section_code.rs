@@ -3,6 +3,7 @@
 use foldhash::HashMap;
 use mpcal_eval::embedded::{Builder, Expressions, Settings};
 
+use super::direct::ConstantOperators;
 use super::inputs::{Input, Inputs};
 use super::lower::{term, Lowering, Target};
 use super::program::Program;
@@ -14,6 +15,7 @@ use crate::ir::resolved::{Argument, Expr, Initial};
 #[derive(Debug)]
 pub(super) struct SectionCode {
     pub(super) expressions: Expressions,
+    pub(super) constant_operators: ConstantOperators,
     /// The entry of each outermost expression, by the expression's address in the program.
     entries: HashMap<usize, Entry>,
 }
@@ -80,7 +82,7 @@ impl SectionCode {
         let expressions = builder.finish(&[]);
         // TLC builds every constant, so a difference in one counts even if nothing uses it.
         constants.into_iter().for_each(|constant| drop(expressions.session().evaluate(constant)));
-        Self { expressions, entries }
+        Self { expressions, constant_operators: ConstantOperators::new(model, &inputs), entries }
     }
 
     /// Returns the compiled form of an outermost expression of the program.

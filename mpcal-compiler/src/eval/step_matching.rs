@@ -1,67 +1,84 @@
 //! Step matching for trace validation: finds the transitions of a critical section that agree with a logged step.
 //!
-//! The effect of a mapping macro on its variable depends only on the values that are read and written through it, not
-//! on the process's other state. Matching therefore has two phases:
+//! Matching has two phases:
 //!
 //! 1. [`Program::effects`] runs only the mapping macros, along every path through their choices.
-//! 2. [`Program::run_recorded`] runs the critical section. It uses the logged values instead of running the macros, and
+//! 2. [`Program::matching_transitions`] runs the critical section. It uses the logged values instead of running the macros, and
 //!    applies the effects from the first phase.
 //!
 //! Accesses through mapping macros must occur in the logged order. For unmapped variables, only the values before and
 //! after the step are compared. Generated code may read such a variable once where the model reads it twice, or not at
 //! all if the value is unused.
 
-use std::cmp::Reverse;
-use std::ops::ControlFlow;
-use std::sync::Arc;
-
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::context::{part, EvalContext};
+use super::effects::Effects;
+use super::fault::{Eval, Fault};
+use super::isolation::covers;
+use super::mismatch::{Guard, Mismatch};
 use super::program::{Process, Program, Referent, VariableLocation};
-use super::section::{PathStop, Successors};
+use super::section::{PathStop, Successors, Transition};
 use crate::base::source::Span;
-use crate::ir::normal::Step;
-use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, MappingMacroId, Variable, VariableId, VariableKind};
+use crate::base::symbol::Symbol;
+use crate::ir::resolved::{Argument, MappingMacroId, Variable, VariableId, VariableKind};
 
-/// The maximum number of candidate outcomes that [`Program::effects`] tracks while it replays a logged step. Each
-/// nondeterministic mapping macro can multiply their number, so the list is cut to this length after each access.
-const MAX_ALTERNATIVES: usize = 256;
-
-/// One possible outcome of a logged step for the global variables that it accessed through mapping macros. A step can
-/// have several outcomes, because mapping macros can be nondeterministic. [`Program::effects`] computes them.
-///
-/// There is one entry per access through a mapping macro. An entry lists the global variables that the macro may have
-/// changed, each with its index and its value after the access.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Effects(Vec<Vec<(u16, Value)>>);
-
-impl Effects {
-    /// Returns the values that global variables have at the end of the logged step, each with the variable's index.
-    /// Only the variables that the step accessed through mapping macros are included.
-    pub fn last(&self) -> impl Iterator<Item = (u16, &Value)> {
-        let all = || self.0.iter().flatten();
-        let is_last =
-            move |(n, (index, _)): &(usize, &(u16, Value))| all().skip(n + 1).all(|(later, _)| later != index);
-        all().enumerate().filter(is_last).map(|(_, (index, value))| (*index, value))
-    }
-}
+/// A variable, and the indices that select a part of it.
+pub(super) type Location = (VariableId, Vec<Value>);
 
 /// A read or write of a `ref` parameter that the running system logged. It is stored with the model variable that the
 /// parameter refers to, and with the parameter's mapping macro, if any.
-struct ResolvedAccess<'r> {
-    access: &'r Access,
-    variable: VariableId,
-    indices: Vec<Value>,
-    mapping: Option<MappingMacroId>,
+pub(super) struct ResolvedAccess<'r> {
+    pub(super) access: &'r Access,
+    /// The index of the access in its step.
+    pub(super) position: usize,
+    pub(super) variable: VariableId,
+    pub(super) indices: Vec<Value>,
+    pub(super) mapping: Option<MappingMacroId>,
+}
+
+impl ResolvedAccess<'_> {
+    /// Returns `true` if this access and `variable[indices]` overlap: the indices of one are a prefix of the other's.
+    fn overlaps(&self, variable: VariableId, indices: &[Value]) -> bool {
+        self.variable == variable && self.indices.iter().zip(indices).all(|(own, other)| own == other)
+    }
+}
+
+/// The closeness of a rejected path to the logged step. The fields are compared in order.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Closeness {
+    /// `true` if only a false guard keeps the path from matching.
+    is_complete: bool,
+    /// The number of accesses through mapping macros that the path has reproduced.
+    matched_count: usize,
+    is_enabled: bool,
+    /// The number of logged reads of unmapped variables that the path has made, and of writes to such variables.
+    plain_count: usize,
+    has_ended: bool,
+}
+
+/// The progress of the current path.
+#[derive(Default)]
+struct Path {
+    /// The statement of each logged access through a mapping macro that the path has reproduced.
+    matched: Vec<Span>,
+    /// The unmapped variables that the path has written, with the statements. Only explanations and isolated replays
+    /// need them.
+    written: Vec<(Location, Span)>,
+    /// The number of reads of unmapped variables that the log has too.
+    read_count: usize,
+    /// The first false guard that the path has passed over.
+    false_guard: Option<Span>,
+    has_ended: bool,
+    is_complete: bool,
 }
 
 /// A matcher for trace validation. It compares each execution path through a critical section with the reads and writes
 /// that the running system logged for one step, and rejects the paths that differ.
 pub(super) struct StepMatcher<'r> {
     /// The logged step's reads and writes of `ref` parameters that have a mapping macro, in the order of the log.
-    mapped: Vec<&'r Access>,
+    mapped: Vec<ResolvedAccess<'r>>,
     /// The precomputed value of the accessed global variable after each access in `mapped`. The matcher applies these
     /// values instead of running the mapping macros.
     effects: &'r Effects,
@@ -69,105 +86,177 @@ pub(super) struct StepMatcher<'r> {
     plain: Vec<ResolvedAccess<'r>>,
     /// The variables that the process accesses through `ref` parameters without a mapping macro.
     variables: Vec<VariableId>,
-    /// The number of logged reads and writes in the field `mapped` that the current execution path has reproduced so
-    /// far.
-    matched_count: usize,
-    /// `true` if the current path has reached the end of the critical section.
-    has_ended: bool,
-    /// The best explanation so far of why no execution path matches the logged step. It comes from the rejected path
-    /// that got furthest. The pair records that path's progress (`matched_count` and `has_ended`), and the string is
-    /// the message.
-    best_mismatch: Option<((usize, bool), String)>,
+    path: Path,
+    /// `true` to find out why no path matches. A path then continues after a false guard, which shows whether that
+    /// guard is all that is wrong.
+    is_explaining: bool,
+    /// The reason for rejecting the path that came closest to the logged step.
+    closest: Option<(Closeness, Mismatch)>,
+    /// The statements of the accesses in `mapped`, on a path that matches.
+    spans: Vec<Span>,
+    /// In an [isolated](super::isolation) replay, the unmapped variables whose values are known.
+    known: Option<&'r [Location]>,
+    /// `true` if a path has failed for lack of a value that is unknown in an isolated replay.
+    pub(super) is_undecided: bool,
 }
 
 impl<'r> StepMatcher<'r> {
-    fn new(program: &'r Program, process: &Process, accesses: &'r [Access], effects: &'r Effects) -> Self {
-        let (mapped, plain) =
-            program.resolve_accesses(process, accesses).partition::<Vec<_>, _>(|used| used.mapping.is_some());
-        let mapped = mapped.into_iter().map(|used| used.access).collect();
+    pub(super) fn new(program: &'r Program, process: &Process, accesses: &'r [Access], effects: &'r Effects) -> Self {
+        let (mapped, plain) = program.resolve_accesses(process, accesses).partition(|used| used.mapping.is_some());
         Self {
             mapped,
             effects,
             plain,
             variables: program.plain_variables(process),
-            matched_count: 0,
-            has_ended: false,
-            best_mismatch: None,
+            path: Path::default(),
+            is_explaining: false,
+            closest: None,
+            spans: Vec::new(),
+            known: None,
+            is_undecided: false,
         }
+    }
+
+    pub(super) fn explaining(self) -> Self {
+        Self { is_explaining: true, ..self }
+    }
+
+    pub(super) fn isolated(self, known: &'r [Location]) -> Self {
+        Self { known: Some(known), ..self }
+    }
+
+    pub(super) fn is_isolated(&self) -> bool {
+        self.known.is_some()
     }
 
     pub(super) fn reset(&mut self) {
-        (self.matched_count, self.has_ended) = (0, false);
+        self.path = Path::default();
     }
 
-    /// Rejects the current execution path. If this path matched more of the logged step than any earlier path, saves
-    /// the message from `describe` as the best explanation of the mismatch.
-    pub(super) fn reject(&mut self, describe: impl FnOnce() -> String) -> PathStop {
-        let progress = (self.matched_count, self.has_ended);
-        if self.best_mismatch.as_ref().is_none_or(|(furthest, _)| progress > *furthest) {
-            self.best_mismatch = Some((progress, describe()));
+    pub(super) fn into_mismatch(self) -> Option<Mismatch> {
+        self.closest.map(|(_, mismatch)| mismatch)
+    }
+
+    /// Returns the statement that performs the access with the index `position`, on a path that matches.
+    pub(super) fn span_of(&self, position: usize) -> Option<Span> {
+        self.spans.get(self.mapped.iter().position(|used| used.position == position)?).copied()
+    }
+
+    pub(super) fn omits_mapped_value(&self) -> bool {
+        self.mapped.iter().any(|used| used.access.value.is_none())
+    }
+
+    /// Returns the logged accesses of unmapped variables. A read comes with its value if that is the value from before
+    /// the step, and not one that the step has written.
+    pub(super) fn plain_accesses(&self) -> impl Iterator<Item = (&ResolvedAccess<'r>, Option<&'r Value>)> {
+        self.plain.iter().enumerate().map(|(n, used)| {
+            let writes =
+                |other: &ResolvedAccess<'_>| other.access.is_write && other.overlaps(used.variable, &used.indices);
+            (used, used.access.value.as_ref().filter(|_| !self.plain[..=n].iter().any(writes)))
+        })
+    }
+
+    /// Saves `mismatch` as the explanation, if the current path has come closer to the logged step than any other.
+    fn explain(&mut self, mismatch: impl FnOnce() -> Mismatch) {
+        let Path { matched, read_count, written, false_guard, has_ended, is_complete } = &self.path;
+        let closeness = Closeness {
+            is_complete: *is_complete,
+            matched_count: matched.len(),
+            is_enabled: false_guard.is_none(),
+            plain_count: read_count + written.len(),
+            has_ended: *has_ended,
+        };
+        if self.is_explaining && self.closest.as_ref().is_none_or(|(closest, _)| closeness > *closest) {
+            self.closest = Some((closeness, false_guard.map_or_else(mismatch, |at| Mismatch::Guard(Guard::Await(at)))));
         }
+    }
+
+    /// Rejects the current path because of the statement `at`. `describe` builds the message.
+    fn reject(&mut self, at: Option<Span>, describe: impl FnOnce() -> String) -> PathStop {
+        self.explain(|| Mismatch::Statement(describe(), at));
         PathStop::Blocked
     }
 
-    /// Compares `found`, an access that the model performs through a mapping macro, with the next such access in the
-    /// log. If they match, consumes and returns the logged access.
-    ///
-    /// If `found` is a read, it has no value yet, so values are compared only for writes.
-    fn next(&mut self, found: &Access) -> Result<&'r Access, PathStop> {
-        let Some(recorded) = self.mapped.get(self.matched_count).copied() else {
-            return Err(self.reject(|| format!("the model continues with {found}, which was not recorded")));
-        };
-        let is_same = (&recorded.parameter, recorded.is_write, &recorded.index)
-            == (&found.parameter, found.is_write, &found.index)
-            && (!found.is_write || found.value == recorded.value);
-        if !is_same {
-            return Err(self.reject(|| format!("{recorded} was recorded, but the model performs {found}")));
+    /// Records that `guard` has blocked the current path.
+    pub(super) fn block(&mut self, guard: Guard) {
+        self.explain(|| Mismatch::Guard(guard));
+    }
+
+    /// Records that the current path has failed, possibly because it has used an unknown value.
+    pub(super) fn fail(&mut self, fault: Fault, used_unknown: bool) {
+        self.is_undecided |= used_unknown;
+        self.explain(|| Mismatch::Statement(fault.message, fault.at));
+    }
+
+    /// Returns `true` if the current path should continue although the guard `at` is false.
+    pub(super) fn passes_over(&mut self, at: Span) -> bool {
+        self.path.false_guard.get_or_insert(at);
+        self.is_explaining
+    }
+
+    /// Records that the statement `at` writes an unmapped variable.
+    pub(super) fn note_write(&mut self, at: Span, variable: VariableId, indices: &[Value]) {
+        if self.is_explaining || self.is_isolated() {
+            self.path.written.push(((variable, indices.to_vec()), at));
         }
-        self.matched_count += 1;
-        Ok(recorded)
     }
 
     /// Makes the final comparison of an execution path with the logged step, once the path has reached its end.
     ///
     /// The path must have performed all logged reads and writes. A variable without a mapping macro may have changed
-    /// only as the log records. `before` and `after` hold the states at the start and at the end of the path.
-    fn check_complete(&mut self, before: &EvalContext<'r>, after: &EvalContext<'r>) -> Result<(), PathStop> {
-        self.has_ended = true;
-        if let Some(missing) = self.mapped.get(self.matched_count).copied() {
-            return Err(self.reject(|| format!("{missing} was recorded, but the model's step ends without it")));
+    /// only as the log records. `globals` and `process` are the state before the path, and `after` is its context.
+    fn check_complete(
+        &mut self,
+        globals: &[Value],
+        process: &Process,
+        after: &EvalContext<'r>,
+    ) -> Result<(), PathStop> {
+        self.path.has_ended = true;
+        let (program, model) = (after.program, &after.program.model);
+        let label = || program.section(process).map(|section| section.span);
+        if let Some(missing) = self.mapped.get(self.path.matched.len()).map(|used| used.access) {
+            return Err(
+                self.reject(label(), || format!("{missing} was recorded, but the model's step ends without it"))
+            );
         }
-        for (n, &ResolvedAccess { access, variable, ref indices, .. }) in self.plain.iter().enumerate() {
-            let Some(recorded) = &access.value else { continue };
-            if before.program.model.is_assigned_by_macro(variable) && !self.mapped.is_empty() {
-                // A macro may have changed the variable at any point of the step.
-                continue;
-            }
-            // Two accesses overlap if the indices of one are a prefix of the other's.
-            let overlaps = |other: &ResolvedAccess<'_>| {
-                other.variable == variable && other.indices.iter().zip(indices).all(|(other, own)| other == own)
+        let before = |variable| program.value_of(globals, process, variable);
+        let mut wrong = None;
+        for (n, (used, initial_value)) in self.plain_accesses().enumerate() {
+            let ResolvedAccess { access, variable, indices, .. } = used;
+            let writes = |other: &ResolvedAccess<'_>| other.access.is_write && other.overlaps(*variable, indices);
+            // Only the last of several writes is visible after the step.
+            let (recorded, whole) = match (initial_value, &access.value) {
+                (Some(read), _) => (read, before(*variable)),
+                (_, Some(written)) if access.is_write && !self.plain[n + 1..].iter().any(writes) => {
+                    (written, after.variable(*variable))
+                }
+                _ => continue,
             };
-            let (verb, run) = match access.is_write {
-                // A read after a write returns the written value, not the value from before the step.
-                false if self.plain[..n].iter().any(|other| other.access.is_write && overlaps(other)) => continue,
-                false => ("read", before),
-                // Only the last of several writes is visible after the step.
-                true if self.plain[n + 1..].iter().any(|other| other.access.is_write && overlaps(other)) => continue,
-                true => ("written", after),
-            };
-            let found = run.variable(variable).and_then(|whole| part(whole, indices));
-            if found != Ok(recorded) {
-                let found = found.map_or_else(|fault| fault.message, |value| value.to_string());
-                return Err(self.reject(|| format!("{access} was recorded, where {found} is {verb} in the model")));
+            let found = whole.and_then(|whole| part(whole, indices));
+            // A macro may have changed the variable at any point of the step.
+            if found != Ok(recorded) && (self.mapped.is_empty() || !model.is_assigned_by_macro(*variable)) {
+                let write = self.path.written.iter().rfind(|((own, path), _)| used.overlaps(*own, path));
+                wrong = Some((*access, found, write.filter(|_| access.is_write).map(|(_, at)| *at)));
+                break;
             }
         }
-        for variable in self.variables.clone() {
-            let is_shared = before.program.model.is_assigned_by_macro(variable);
-            if !is_shared && !self.writes(variable) && before.variable(variable) != after.variable(variable) {
-                let name = before.program.model.variable(variable).name;
-                return Err(self.reject(|| format!("the model changes {name}, but no write of it was recorded")));
-            }
+        if let Some((access, found, at)) = wrong {
+            return Err(self.reject(at.or_else(label), || wrong_value(access, found)));
         }
+        let is_changed = |variable: &&VariableId| {
+            !self.writes(**variable)
+                && before(**variable) != after.variable(**variable)
+                && !model.is_assigned_by_macro(**variable)
+        };
+        if let Some(name) = self.variables.iter().find(is_changed).map(|variable| model.variable(*variable).name) {
+            return Err(self.reject(label(), || format!("the model changes {name}, but no write of it was recorded")));
+        }
+        if let Some(at) = self.path.false_guard {
+            self.path.is_complete = true;
+            self.block(Guard::Await(at));
+            return Err(PathStop::Blocked);
+        }
+        self.spans = std::mem::take(&mut self.path.matched);
         Ok(())
     }
 
@@ -176,49 +265,34 @@ impl<'r> StepMatcher<'r> {
     }
 }
 
+/// Returns the message for a logged `access` of an unmapped variable, which has the value `found` in the model.
+fn wrong_value(access: &Access, found: Eval<&Value>) -> String {
+    let found = found.map_or_else(|fault| fault.message, Value::to_string);
+    let verb = if access.is_write { "written" } else { "read" };
+    format!("{access} was recorded, where {found} is {verb} in the model")
+}
+
 /// Returns the subscripts of a logged access, such as `i` and `j` of `p[i][j]`. The log stores a single subscript as
 /// itself, and several subscripts as one sequence.
 fn indices(access: &Access, parameter: &Variable) -> Vec<Value> {
     match (parameter.kind, &access.index) {
         (VariableKind::Ref(1), one) => vec![one.clone()],
-        (VariableKind::Ref(2..), Value::Seq(several)) => several.iter().cloned().collect(),
-        _ => Vec::new(),
+        (_, Value::Seq(several)) => several.iter().cloned().collect(),
+        (_, other) => vec![other.clone()],
     }
-}
-
-/// Returns the bound name that a mapping macro always yields, such as `x` in `with (x \in S) { yield x }`. Returns
-/// `None` unless all `yield` statements in `body` yield the same bound name.
-///
-/// Trace validation uses this to set `x` to the logged value, instead of trying every element of `S`.
-fn yielded_name(body: &[Step]) -> Option<BoundId> {
-    fn each_yield<'s>(body: &'s [Step], found: &mut Vec<&'s Expr>) {
-        for step in body {
-            match step {
-                Step::Yield(e) => found.push(e),
-                Step::If(_, a, b) => [a, b].into_iter().for_each(|arm| each_yield(arm, found)),
-                Step::Either(arms) => arms.iter().for_each(|arm| each_yield(arm, found)),
-                _ => {}
-            }
-        }
-    }
-    let mut found = Vec::new();
-    each_yield(body, &mut found);
-    let name = |e: &Expr| if let ExprKind::Bound(bound) = e.kind { Some(bound) } else { None };
-    let first = name(found.first()?)?;
-    found.iter().all(|e| name(e) == Some(first)).then_some(first)
 }
 
 impl Program {
     /// Finds the variable and mapping macro behind each logged read or write of `process`. The log names only the
     /// archetype parameter that was accessed. An access is skipped if the archetype has no parameter of that name.
-    fn resolve_accesses<'r>(
+    pub(super) fn resolve_accesses<'r>(
         &'r self,
         process: &Process,
         accesses: &'r [Access],
     ) -> impl Iterator<Item = ResolvedAccess<'r>> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        accesses.iter().filter_map(move |access| {
+        accesses.iter().enumerate().filter_map(move |(position, access)| {
             let named = |p: &VariableId| *self.model.variable(*p).name == *access.parameter;
             let at = parameters.iter().position(named)?;
             let variable = match &instance.arguments[at] {
@@ -226,7 +300,7 @@ impl Program {
                 Argument::Value(_) => parameters[at],
             };
             let indices = indices(access, self.model.variable(parameters[at]));
-            Some(ResolvedAccess { access, variable, indices, mapping: instance.mappings[at] })
+            Some(ResolvedAccess { access, position, variable, indices, mapping: instance.mappings[at] })
         })
     }
 
@@ -263,7 +337,7 @@ impl Program {
     }
 
     /// Returns the variables that a process accesses through `ref` parameters without a mapping macro.
-    fn plain_variables(&self, process: &Process) -> Vec<VariableId> {
+    pub(super) fn plain_variables(&self, process: &Process) -> Vec<VariableId> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         let is_ref = |p: &VariableId| matches!(self.model.variable(*p).kind, VariableKind::Ref(_));
@@ -296,52 +370,49 @@ impl Program {
         all.filter_map(place).collect()
     }
 
-    /// Replays the reads and writes that `process` logged for one step, and returns the possible outcomes for the
-    /// global variables. This is the first phase of validating the step, and it runs only the mapping macros.
-    ///
-    /// Each nondeterministic choice in a mapping macro can multiply the number of outcomes. If there are too many, only
-    /// those with the highest `priority` are kept. The returned flag is `true` if all were kept.
-    ///
-    /// The slice `open` has one flag per global variable. A flag is `true` if unknown processes may also use the
-    /// variable. Every read and write of such a variable is accepted.
+    /// Returns the largest number of indices with which a process accesses the global variable `at` through a mapping
+    /// macro, and `true` if all those macros belong to the standard library.
     #[must_use]
-    pub fn effects(
+    pub fn mappings_of(&self, at: u16) -> (usize, bool) {
+        let (mut index_count, mut is_standard) = (0, true);
+        for instance in &self.model.processes {
+            for (argument, mapping) in instance.arguments.iter().zip(&instance.mappings) {
+                if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping) {
+                    if *passed == self.model.globals[usize::from(at)] {
+                        index_count = index_count.max(*count);
+                        is_standard &= self.model.mapping_macros[mapping.index()].standard.is_some();
+                    }
+                }
+            }
+        }
+        (index_count, is_standard)
+    }
+
+    /// Sets the unmapped `open` variables among `globals` to the values that a logged step of `process` read from them.
+    pub fn assume_open_reads(&self, globals: &mut [Value], process: &Process, accesses: &[Access], open: &[bool]) {
+        let none = Effects::default();
+        for (used, value) in StepMatcher::new(self, process, accesses, &none).plain_accesses() {
+            let (VariableLocation::Global(at), Some(value)) = (self.location(used.variable), value) else { continue };
+            if open[usize::from(at)] {
+                let whole = &mut globals[usize::from(at)];
+                if let Ok(part) = used.indices.iter().try_fold(whole, mpcal_values::operators::value_index_mut) {
+                    part.clone_from(value);
+                }
+            }
+        }
+    }
+
+    /// Returns the transitions of `process` that perform the logged reads and writes, `accesses`. `effects` holds the
+    /// values of the global variables after the accesses that go through mapping macros.
+    #[must_use]
+    pub fn matching_transitions(
         &self,
         globals: &[Value],
         process: &Process,
         accesses: &[Access],
-        open: &[bool],
-        priority: &dyn Fn(&Effects) -> i32,
-    ) -> (Vec<Effects>, bool) {
-        let is_open = |used: &ResolvedAccess<'_>| matches!(self.location(used.variable), VariableLocation::Global(at) if open[at as usize]);
-        let (mut alternatives, mut is_complete) = (vec![(globals.to_vec(), Effects::default())], true);
-        let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
-        run.keeps_budgets = true;
-        // Operators in mapping macros see the values from before the step.
-        run.step_start_values = (0..).zip(globals.iter().cloned()).collect();
-        for used in self.resolve_accesses(process, accesses).filter(|used| !is_open(used) || used.mapping.is_some()) {
-            let mut next = Vec::new();
-            for (globals, effects) in alternatives {
-                run.plan.clear();
-                run.reset(&globals, process);
-                run.each_path(&globals, process, |run| {
-                    // A path that fails cannot be the logged one, so it is dropped.
-                    if let Ok(effect) = if is_open(&used) { Ok(Vec::new()) } else { run.effect(&used) } {
-                        let mut effects = effects.clone();
-                        effects.0.extend(used.mapping.map(|_| effect));
-                        next.push((run.globals().to_vec(), effects));
-                    }
-                    ControlFlow::Continue(())
-                });
-            }
-            if next.len() > MAX_ALTERNATIVES {
-                next.sort_by_cached_key(|(_, effects)| Reverse(priority(effects)));
-                next.truncate(MAX_ALTERNATIVES);
-                is_complete = false;
-            }
-            alternatives = next;
-        }
-        (alternatives.into_iter().map(|(_, effects)| effects).collect(), is_complete)
+        effects: &Effects,
+    ) -> Vec<Transition> {
+        self.run_with(globals, process, Some(StepMatcher::new(self, process, accesses, effects))).0.ways
     }
 
     /// Replays one logged step of a process, for trace validation. Returns the successors in which the model performs
@@ -358,9 +429,9 @@ impl Program {
         accesses: &[Access],
         effects: &Effects,
     ) -> (Successors, Option<String>) {
-        let matcher = StepMatcher::new(self, process, accesses, effects);
+        let matcher = StepMatcher::new(self, process, accesses, effects).explaining();
         let (successors, matcher) = self.run_with(globals, process, Some(matcher));
-        (successors, matcher.and_then(|matcher| matcher.best_mismatch).map(|(_, mismatch)| mismatch))
+        (successors, matcher.and_then(StepMatcher::into_mismatch).map(|mismatch| mismatch.describe(None)))
     }
 
     /// Returns the current value of the variable, or of the element of it, that `access` reads or writes.
@@ -372,12 +443,19 @@ impl Program {
             .resolve_accesses(process, std::slice::from_ref(access))
             .next()
             .filter(|used| used.mapping.is_none())?;
-        let run = EvalContext::new(self, globals.to_vec(), process.clone());
-        part(run.variable(used.variable).ok()?, &used.indices).ok().cloned()
+        part(self.value_of(globals, process, used.variable).ok()?, &used.indices).ok().cloned()
+    }
+
+    /// Returns the value of a global variable, or of a variable of the archetype of `process`.
+    fn value_of<'v>(&self, globals: &'v [Value], process: &'v Process, variable: VariableId) -> Eval<&'v Value> {
+        match self.location(variable) {
+            VariableLocation::Global(at) => Ok(&globals[usize::from(at)]),
+            _ => process.locals.get(&variable).ok_or_else(|| "the variable is not in scope".into()),
+        }
     }
 
     /// Returns the names of the archetype's parameters that refer to `target`.
-    fn parameter_names(&self, process: &Process, target: &Referent) -> Vec<Arc<str>> {
+    fn parameter_names(&self, process: &Process, target: &Referent) -> Vec<Symbol> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         let passed = parameters.iter().zip(&instance.arguments).zip(&instance.mappings);
@@ -385,60 +463,16 @@ impl Program {
             let variable = if let Argument::Ref(global, ..) = argument { global } else { parameter };
             *variable == target.variable && **mapping == target.mapping
         };
-        passed
-            .filter(refers_to_target)
-            .map(|((parameter, _), _)| (*self.model.variable(*parameter).name).into())
-            .collect()
+        passed.filter(refers_to_target).map(|((parameter, _), _)| self.model.variable(*parameter).name).collect()
     }
 }
 
 impl<'r> EvalContext<'r> {
-    /// Replays one logged read or write on the global variable that it accessed. If a read through a mapping macro
-    /// yields a value other than the logged one, the current execution path is blocked.
-    ///
-    /// If the access goes through a mapping macro, returns the index and new value of the variable and of each one that
-    /// the macro receives by `ref`.
-    fn effect(&mut self, used: &ResolvedAccess<'r>) -> Result<Vec<(u16, Value)>, PathStop> {
-        let VariableLocation::Global(_) = self.program.location(used.variable) else { return Ok(Vec::new()) };
-        let ResolvedAccess { access, variable, indices, mapping } = used;
-        let Some(mapping) = mapping else {
-            if let (true, Some(value)) = (access.is_write, &access.value) {
-                self.assign(Span::default(), *variable, indices, value.clone())?;
-            }
-            return Ok(Vec::new());
-        };
-        let recorded = access.value.clone().ok_or("the step log omits this value because it is too long")?;
-        let body = &self.program.normal.mapping_macros[mapping.index()];
-        if access.is_write {
-            if let Some(stored) = self.mapping(*variable, indices.clone(), Some(recorded), &body.write)? {
-                self.assign(Span::default(), *variable, indices, stored?)?;
-            }
-        } else {
-            // The macro must choose the logged value, so the other elements of its set need not be tried.
-            self.forced_choice = yielded_name(&body.read).map(|bound| (bound, recorded.clone()));
-            self.recorded_read = Some(recorded.clone());
-            let read = self.mapping(*variable, indices.clone(), None, &body.read);
-            (self.forced_choice, self.recorded_read) = (None, None);
-            if read? != Some(Ok(recorded)) {
-                return Err(PathStop::Blocked);
-            }
-        }
-        let (model, mut changed) = (&self.program.model, Vec::new());
-        let refs = model.mapping_macros[mapping.index()].refs.iter().filter(|global| !model.is_budget(**global));
-        for global in refs.chain([variable]) {
-            if let VariableLocation::Global(at) = self.program.location(*global) {
-                changed.push((at, self.variable(*global)?.clone()));
-            }
-        }
-        Ok(changed)
-    }
-
     /// Checks a finished execution path through a critical section against the reads and writes that the running system
     /// logged for the step. Does nothing outside trace validation.
     pub(super) fn check_logged_step(&mut self, globals: &[Value], process: &Process) -> Result<(), PathStop> {
         let Some(mut matcher) = self.matcher.take() else { return Ok(()) };
-        let before = EvalContext::new(self.program, globals.to_vec(), process.clone());
-        let result = matcher.check_complete(&before, self);
+        let result = matcher.check_complete(globals, process, self);
         self.matcher = Some(matcher);
         result
     }
@@ -452,15 +486,15 @@ impl<'r> EvalContext<'r> {
 
     /// Abandons the current execution path during trace validation, because it contradicts the step that the running
     /// system logged. `describe` builds the message that explains the mismatch.
-    pub(super) fn reject_path(&mut self, describe: impl FnOnce() -> String) -> PathStop {
-        self.matcher.as_mut().map_or(PathStop::Blocked, |matcher| matcher.reject(describe))
+    pub(super) fn reject_path(&mut self, at: Span, describe: impl FnOnce() -> String) -> PathStop {
+        self.matcher.as_mut().map_or(PathStop::Blocked, |matcher| matcher.reject(Some(at), describe))
     }
 
     /// Checks a write through `parameter` against the logged step. Rejects the current execution path if the logged
     /// step did not write the same variable.
     ///
     /// Does nothing if `parameter` has a mapping macro, or outside trace validation.
-    pub(super) fn check_write(&mut self, parameter: VariableId) -> Result<(), PathStop> {
+    pub(super) fn check_write(&mut self, at: Span, parameter: VariableId) -> Result<(), PathStop> {
         if self.matcher.is_none() {
             return Ok(());
         }
@@ -470,9 +504,42 @@ impl<'r> EvalContext<'r> {
                 if mapping.is_none() && matcher.variables.contains(&variable) && !matcher.writes(variable) =>
             {
                 let name = self.program.model.variable(variable).name;
-                Err(matcher.reject(|| format!("the model writes {name}, but no write of it was recorded")))
+                Err(matcher.reject(Some(at), || format!("the model writes {name}, but no write of it was recorded")))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Reads an unmapped variable during trace validation, with the two kinds of errors that any read has.
+    pub(super) fn match_plain_read(
+        &mut self,
+        at: Span,
+        variable: VariableId,
+        indices: Vec<Value>,
+    ) -> Result<Eval<Value>, PathStop> {
+        let value = self.variable(variable).and_then(|whole| part(whole, &indices)).cloned();
+        let Some(matcher) = self.matcher.as_ref().filter(|own| own.is_explaining || own.is_isolated()) else {
+            return Ok(value);
+        };
+        let (location, mut written) = ((variable, indices), matcher.path.written.iter().map(|(written, _)| written));
+        let is_shared = matcher.variables.contains(&variable)
+            || matches!(self.program.location(variable), VariableLocation::Global(_));
+        let is_written = written.clone().any(|own| covers(own, &location));
+        let is_unknown = |known: &[Location]| !is_written && !known.iter().any(|own| covers(own, &location));
+        if is_shared && matcher.known.is_some_and(is_unknown) {
+            return Ok(Err(self.unknown(variable)));
+        }
+        // The end of the path would reveal a wrong value too, but by then its consequences may have been blamed.
+        let is_initial = !written.any(|own| own.0 == variable) && !self.program.model.is_assigned_by_macro(variable);
+        let logged = matcher
+            .plain_accesses()
+            .find(|(used, logged)| (used.variable, &used.indices) == (variable, &location.1) && logged.is_some());
+        let logged = logged.map(|(used, _)| used.access);
+        self.matcher.iter_mut().for_each(|matcher| matcher.path.read_count += usize::from(logged.is_some()));
+        let is_wrong = |access: &&Access| is_initial && access.value.as_ref() != value.as_ref().ok();
+        match logged.filter(is_wrong).filter(|_| self.mapped.is_none()) {
+            Some(access) => Err(self.reject_path(at, || wrong_value(access, value.as_ref().map_err(Clone::clone)))),
+            None => Ok(value),
         }
     }
 
@@ -485,28 +552,42 @@ impl<'r> EvalContext<'r> {
     /// Returns `None` outside trace validation, or if the log omits the value.
     pub(super) fn match_mapped_access(
         &mut self,
+        at: Span,
         target: &Referent,
         indices: &[Value],
         written: Option<&Value>,
     ) -> Result<Option<Value>, PathStop> {
-        if self.matcher.is_none() {
-            return Ok(None);
-        }
-        let index = match indices {
-            [one] => one.clone(),
-            several => Value::Seq(several.iter().cloned().collect()),
+        let Some(matcher) = &self.matcher else { return Ok(None) };
+        let (count, effects) = (matcher.path.matched.len(), matcher.effects);
+        let is_same = |used: &&ResolvedAccess<'_>| {
+            (used.variable, used.mapping, &used.indices[..]) == (target.variable, target.mapping, indices)
+                && used.access.is_write == written.is_some()
+                && (written.is_none() || written == used.access.value.as_ref())
         };
-        let names = self.program.parameter_names(self.process(), target);
-        let Some(matcher) = &mut self.matcher else { return Ok(None) };
-        let next = matcher.mapped.get(matcher.matched_count).map(|access| &access.parameter);
-        let parameter = names.iter().find(|name| Some(*name) == next).or(names.first());
-        let parameter = parameter.cloned().unwrap_or_else(|| "".into());
-        let found = Access { parameter, is_write: written.is_some(), index, value: written.cloned() };
-        let access = matcher.next(&found)?;
-        let effects = matcher.effects;
-        for (at, value) in effects.0.get(matcher.matched_count - 1).into_iter().flatten() {
+        let Some(access) = matcher.mapped.get(count).filter(is_same).map(|used| used.access) else {
+            return Err(self.reject_access(at, target, indices, written));
+        };
+        self.matcher.iter_mut().for_each(|matcher| matcher.path.matched.push(at));
+        for (at, value) in effects.0.get(count).into_iter().flatten() {
             self.set_global(*at, value.clone());
         }
         Ok(access.value.clone())
+    }
+
+    /// Rejects the current path because the statement `at` makes an access that is not the next one in the log.
+    fn reject_access(&mut self, at: Span, target: &Referent, indices: &[Value], written: Option<&Value>) -> PathStop {
+        let Some(matcher) = self.matcher.as_ref().filter(|matcher| matcher.is_explaining) else {
+            return PathStop::Blocked;
+        };
+        let recorded = matcher.mapped.get(matcher.path.matched.len()).map(|used| used.access);
+        let names = self.program.parameter_names(self.process(), target);
+        let name = names.iter().find(|name| recorded.is_some_and(|own| *own.parameter == ***name)).or(names.first());
+        let index = if let [one] = indices { one.clone() } else { Value::Seq(indices.iter().cloned().collect()) };
+        let parameter = name.map_or("", |name| name).into();
+        let found = Access { parameter, is_write: written.is_some(), index, value: written.cloned() };
+        self.reject_path(at, || match recorded {
+            Some(recorded) => format!("{recorded} was recorded, but the model performs {found}"),
+            None => format!("the model continues with {found}, which was not recorded"),
+        })
     }
 }

@@ -27,6 +27,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use mpcal_values::steps::{Cause, ReplicaVersion};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -39,6 +40,7 @@ use super::net::peers::Peers;
 use crate::base::encoding::{decode, decode_prefix};
 use crate::base::error::{panic_text, Error, StepResult};
 use crate::host::{self, Listener};
+use crate::step_log::StepLog;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
@@ -119,8 +121,22 @@ struct ReplicaCell<C: Crdt> {
     task: Mutex<Option<AbortHandle>>,
 }
 
+/// The number of merges that a replica remembers for the step log until a critical section first accesses it.
+const MAX_PENDING_MERGES: usize = 4096;
+
+/// The destination for a replica's record of its merges. It is that of the first critical section to access the replica.
+enum MergeLog {
+    /// No section has accessed the replica yet. Each entry has the peer's state, and the state after the merge.
+    Pending(Vec<[ReplicaVersion; 2]>),
+    Enabled(StepLog),
+    Disabled,
+}
+
 struct ReplicaState<C> {
     whole: C,
+    /// The random number that identifies this start of the replica to its peers.
+    incarnation: u64,
+    merges: MergeLog,
     /// A counter of the changes to this replica's state, starting at 1. Peers acknowledge this number to report how up
     /// to date they are.
     version: u64,
@@ -132,6 +148,39 @@ struct ReplicaState<C> {
     marks: FlushBarrier,
     /// The message of the panic that stopped the gossip task, if any.
     failed: Option<String>,
+}
+
+impl<C> ReplicaState<C> {
+    fn current_version(&self) -> ReplicaVersion {
+        ReplicaVersion { incarnation: self.incarnation as u32, version: self.version }
+    }
+
+    /// Records in the step log, if there is one, that a read or write of `section` finds the replica in this state.
+    fn record_access(&mut self, section: &mut Section, is_write: bool) {
+        let Some(recorder) = section.recorder() else {
+            if let MergeLog::Pending(_) = self.merges {
+                self.merges = MergeLog::Disabled;
+            }
+            return;
+        };
+        if let MergeLog::Pending(merges) = &self.merges {
+            merges.iter().for_each(|[from, to]| recorder.log().merge(*from, *to));
+        }
+        if !matches!(self.merges, MergeLog::Enabled(_)) {
+            self.merges = MergeLog::Enabled(recorder.log().clone());
+        }
+        recorder.cause(is_write, |access| Cause::Replica(access, self.current_version()));
+    }
+
+    /// Records in the step log that merging the state `from` has led to the current state.
+    fn record_merge(&mut self, from: ReplicaVersion) {
+        let to = self.current_version();
+        match &mut self.merges {
+            MergeLog::Pending(merges) if merges.len() < MAX_PENDING_MERGES => merges.push([from, to]),
+            MergeLog::Enabled(log) => log.merge(from, to),
+            MergeLog::Pending(_) | MergeLog::Disabled => {}
+        }
+    }
 }
 
 impl<C: Crdt> Replica<C> {
@@ -240,6 +289,7 @@ impl<C: Crdt> Replica<C> {
     ) -> io::Result<Self> {
         let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
         let links = Mailboxes::builder(&mailbox).optional_listener(listener).local([me.clone()]).peers(peers).open()?;
+        cell.state.lock().incarnation = host::unique()?;
         let gossip = gossip::run(Arc::downgrade(&cell), links, me, peers.clone(), config.retry, cell.notify.clone());
         let weak = Arc::downgrade(&cell);
         *cell.task.lock() = Some(host::spawn(async move {
@@ -274,8 +324,15 @@ impl<C: Crdt> Drop for ReplicaCell<C> {
 impl<C: Crdt> ReplicaCell<C> {
     fn new(id: ReplicaId, durable: Option<(Wal, Arc<str>)>, whole: C, config: &CrdtConfig) -> Self {
         // Start at version 1, so that every peer is initially behind and receives the whole state.
-        let state =
-            ReplicaState { whole, version: 1, deltas: VecDeque::new(), marks: FlushBarrier::default(), failed: None };
+        let state = ReplicaState {
+            whole,
+            incarnation: 0,
+            merges: MergeLog::Pending(Vec::new()),
+            version: 1,
+            deltas: VecDeque::new(),
+            marks: FlushBarrier::default(),
+            failed: None,
+        };
         Self {
             core: CellHeader::new(),
             id,
@@ -299,10 +356,10 @@ impl<C: Crdt> ReplicaCell<C> {
         self.core.changed();
     }
 
-    /// Merges `theirs`, a whole state or a delta received from a peer, into this replica.
+    /// Merges `theirs`, a whole state or a delta that leads to the peer's state `from`, into this replica.
     ///
     /// Returns a barrier for the write-ahead log records that must be on disk before the peer's update is acknowledged.
-    fn merge(&self, theirs: C) -> FlushBarrier {
+    fn merge(&self, theirs: C, from: ReplicaVersion) -> FlushBarrier {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         if state.whole.merge(&theirs) {
@@ -312,6 +369,7 @@ impl<C: Crdt> ReplicaCell<C> {
             }
             let marks = self.core.barrier();
             self.changed(&mut state, theirs, marks);
+            state.record_merge(from);
         }
         state.marks.prune();
         state.marks.clone()
@@ -404,12 +462,13 @@ impl<C: Crdt> MappingMacro for Replica<C> {
         if let Some(content) = &staged.content {
             return Ok(content.clone());
         }
-        let state = self.0.state.lock();
+        let mut state = self.0.state.lock();
         if let Some(text) = &state.failed {
             return Err(Error::Panic(text.clone()).into());
         }
         let content = state.whole.content()?;
         staged.content = Some(content.clone());
+        state.record_access(section, false);
         Ok(content)
     }
 
@@ -418,12 +477,13 @@ impl<C: Crdt> MappingMacro for Replica<C> {
             wal.check()?;
         }
         let staged = section.stage(&self.0);
-        let state = self.0.state.lock();
+        let mut state = self.0.state.lock();
         if let Some(text) = &state.failed {
             return Err(Error::Panic(text.clone()).into());
         }
         staged.delta = Some(state.whole.delta(self.0.id, &content)?);
         staged.content = Some(content);
+        state.record_access(section, true);
         Ok(())
     }
 

@@ -80,22 +80,22 @@ const RUNS: &[Run] = &[
         steps: 15,
         ..RUN
     },
-    // The gossip between nodes is not recorded, so many behaviours match the logs.
+    // Replicas merge states outside critical sections.
     Run {
         example: "counter",
-        arguments: "--changes 4",
+        arguments: "--changes 100",
         constants: "NumNodes = 3 Changes = 1000",
         open: &["wishes"],
-        steps: 40,
+        steps: 1000,
         ..RUN
     },
     // Nodes are partitioned and killed.
     Run {
         example: "shopcart",
-        arguments: "--changes 1",
+        arguments: "--changes 30",
         constants: "NumNodes = 3 Items = {} Changes = 1000 Crashes = 1000",
         open: &["wishes"],
-        steps: 15,
+        steps: 100,
         ..RUN
     },
     Run {
@@ -283,14 +283,14 @@ const SABOTAGES: &[Sabotage] = &[
 fn step(record: &Record) -> &LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) => panic!("the record is not a step"),
+        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) => panic!("the record is not a step"),
     }
 }
 
 fn step_mut(record: &mut Record) -> &mut LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) => panic!("the record is not a step"),
+        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) => panic!("the record is not a step"),
     }
 }
 

@@ -66,22 +66,6 @@ pub(super) fn of_recording(recording: &Recording) -> Document {
     run.finish(Outcome::new(OutcomeKind::Incomplete, "the recorded steps, not checked against a model"))
 }
 
-/// Returns the recorded step that leads to each state of the verdict's behaviour, going by processes and labels.
-pub(super) fn origins(verdict: &Verdict, recording: &Recording) -> Vec<Option<(usize, usize)>> {
-    let behaviour = match verdict {
-        Verdict::Explained { behaviour, .. } | Verdict::Wrong { behaviour, .. } => behaviour,
-        Verdict::Unexplained(divergence) | Verdict::Open(divergence) => &divergence.behaviour,
-    };
-    let mut cursors: Vec<_> = recording.processes.iter().map(|log| (name(log), 0)).collect();
-    let mut origin = |(process, label): &(String, String)| {
-        let (at, (_, next)) = cursors.iter_mut().enumerate().find(|(_, (name, _))| name == process)?;
-        recording.processes[at].steps.get(*next).filter(|step| *step.label == **label)?;
-        *next += 1;
-        Some((at, *next - 1))
-    };
-    behaviour.iter().map(|state| origin(state.step.as_ref()?)).collect()
-}
-
 /// Returns the page of a validation. `origins` has the recorded step that leads to each state of the verdict's behaviour,
 /// as indices of a process and of its step. `summary` is the verdict as text.
 pub(super) fn of_validation(

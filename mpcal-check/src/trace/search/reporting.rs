@@ -1,67 +1,89 @@
 //! The contents of a verdict of trace validation: the behaviour that leads to a search node, and the reasons why the
 //! search got stuck.
 
-use super::{Cut, NodeContents, SearchNode, TraceSearch};
+use super::{Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::model::report;
-use crate::trace::{Divergence, UnmatchedStep};
+use crate::trace::schedule::Event;
+use crate::trace::{Divergence, StepId, UnmatchedStep};
+
+/// The part that a stuck step has in a divergence. The likeliest cause comes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    Mismatched,
+    /// The step reads a message from a step that has not been matched.
+    Waiting,
+    /// The step matches.
+    Enabled,
+}
 
 impl TraceSearch<'_> {
-    /// Returns the behaviour from an initial state to the node `at`. It is empty unless the search keeps all states.
-    pub(super) fn behaviour(&self, at: usize) -> Vec<report::State> {
-        let (mut states, mut next) = (Vec::new(), Some(at).filter(|_| self.keeps_all));
-        while let Some(SearchNode { contents: Some(NodeContents { state, .. }), parent, .. }) =
-            next.map(|at| &self.nodes[at])
-        {
-            let before = parent.and_then(|(before, by)| Some((&self.nodes[before].contents.as_ref()?.state, by)));
-            // Undoing steps leaves the state unchanged, so omit such nodes from the behaviour.
-            if before.is_none_or(|(before, _)| before.keys != state.keys) {
-                let step = before.map(|(before, by)| self.model.name_and_label(by, before));
-                let step = step.map(|(process, label)| (process, label.to_owned()));
-                states.push(report::State { step, components: self.model.components(state) });
-            }
-            next = parent.map(|(before, _)| before);
+    /// Returns the behaviour from an initial state to the node `at`, and the recorded step that led to each state. Both
+    /// are empty unless the search keeps all states.
+    pub(super) fn behaviour(&self, at: usize) -> (Vec<report::State>, Vec<Option<StepId>>) {
+        let (mut states, mut next) = (Vec::new(), self.contents(at).filter(|_| self.keeps_all));
+        while let Some(NodeContents { state, parent, .. }) = next {
+            next = parent.and_then(|(before, _)| self.contents(before));
+            let (process, origin) = match parent {
+                None => (None, None),
+                Some((_, Transition::Recorded(step))) => (Some(step.lane()), Some(self.logs.id(*step))),
+                Some((_, Transition::Unrecorded(n))) => (Some(*n), None),
+                Some((_, Transition::Skipped)) => continue,
+            };
+            let step =
+                process.zip(next).map(|(n, before)| (self.model.process_name(n), before.state.label(n).to_owned()));
+            states.push((report::State { step, components: self.model.components(state) }, origin));
         }
-        states.reverse();
-        states
+        states.into_iter().rev().unzip()
     }
 
     /// Builds the report for a search that could not match the whole recording. The report shows the state in which the
     /// most recorded steps had been matched, and explains why each process's next recorded step fails there.
-    pub(super) fn divergence(&self) -> Divergence {
-        let (next, state) = match &self.nodes.get(self.furthest).and_then(|node| node.contents.as_ref()) {
-            Some(NodeContents { state, cut, .. }) => (
-                (0..cut.len()).filter_map(|n| self.unmatched_step(n, state, cut)).collect(),
-                self.model.components(state).iter().map(ToString::to_string).collect(),
-            ),
-            None => Default::default(),
-        };
-        Divergence {
-            explained: self.nodes.get(self.furthest).map_or(0, |node| node.taken),
-            all: self.total_steps,
-            next,
-            state,
-            behaviour: self.behaviour(self.furthest),
+    pub(super) fn divergence(&self) -> (Divergence, Vec<Option<StepId>>) {
+        let (mut next, mut components) = (Vec::<(Event, String)>::new(), Vec::new());
+        if let Some(NodeContents { state, cut, .. }) = self.contents(self.furthest) {
+            let stuck = |n| self.explain(n, state, cut).map(|(role, why)| ((role, self.rank(n, cut)), n, why));
+            let mut stuck: Vec<_> = (0..self.logs.steps.len()).filter_map(stuck).collect();
+            stuck.sort();
+            next.extend(stuck.into_iter().map(|(_, n, why)| (Event::new(n, cut[n] as usize), why)));
+            components.extend(self.model.components(state).iter().map(ToString::to_string));
         }
+        if let Some(contradiction) = self.problem.contradiction() {
+            next.retain(|(step, _)| *step != contradiction.step);
+            next.insert(0, (contradiction.step, contradiction.why.clone()));
+        }
+        let unmatched = |(step, why): (Event, String)| UnmatchedStep {
+            process: self.model.process_name(step.lane()),
+            label: self.logs.of(step.lane())[step.index()].label.to_string(),
+            number: step.index() + 1,
+            why,
+        };
+        let (behaviour, origins) = self.behaviour(self.furthest);
+        let (explained, next) =
+            (self.nodes.get(self.furthest).map_or(0, |node| node.taken), next.into_iter().map(unmatched));
+        (Divergence { explained, all: self.logs.len, next: next.collect(), state: components, behaviour }, origins)
     }
 
     /// Explains why the next recorded step of process `n` does not match. Returns `None` if the process has no steps
     /// left.
-    fn unmatched_step(&self, n: usize, state: &TraceState, cut: &Cut) -> Option<UnmatchedStep> {
+    fn explain(&self, n: usize, state: &TraceState, cut: &Cut) -> Option<(Role, String)> {
         let step = self.next_step(n, cut)?;
-        let (process, at) = self.model.name_and_label(n, state);
-        let why = if *at == *step.label {
-            let accesses = step.accesses();
-            let effects = self.effects(n, state, cut, &accesses);
-            let likeliest = effects.first().cloned().unwrap_or_default();
-            match self.model.recorded_successors(n, state, (cut[n], &accesses), &likeliest) {
-                (states, Some(why)) if states.is_empty() => why,
-                (states, _) if states.is_empty() || effects.is_empty() => "the step is blocked in the model".to_owned(),
-                _ => "the step can be taken, but then the steps of other processes do not match".to_owned(),
+        if *state.label(n) != *step.label {
+            return Some((Role::Mismatched, format!("in the model, the process is at the label {}", state.label(n))));
+        }
+        let (accesses, open) = (step.accesses(), &self.problem.open);
+        let TraceState { globals, processes } = &*self.with_open_reads(n, state, &accesses);
+        let why = self.model.program().explain_mismatch(self.model.sources(), globals, &processes[n], &accesses, open);
+        let mut senders = self.problem.causality.messages.sources(Event::new(n, cut[n] as usize)).map(|(_, step)| step);
+        Some(match (why, senders.find(|step| step.lane() != n && cut[step.lane()] as usize <= step.index())) {
+            (None, _) => {
+                (Role::Enabled, "the step can be taken, but then the steps of other processes do not match".to_owned())
             }
-        } else {
-            format!("in the model, the process is at the label {at}")
-        };
-        Some(UnmatchedStep { process, label: step.label.to_string(), number: cut[n] as usize + 1, why })
+            (Some(why), None) => (Role::Mismatched, why),
+            (Some(_), Some(send)) => {
+                let (number, sender) = (send.index() + 1, self.model.process_name(send.lane()));
+                (Role::Waiting, format!("the step waits for a message from step {number} of {sender}"))
+            }
+        })
     }
 }

@@ -1,59 +1,84 @@
 //! Successor generation for trace validation: lists the candidate steps of a search node, and executes a candidate in
 //! the interpreter.
 
-use std::cmp::Reverse;
+use std::borrow::Cow;
 
-use mpcal_compiler::eval::Effects;
 use mpcal_values::steps::Access;
+use mpcal_values::Value;
 
-use super::{Candidate, Cut, NodeContents, TraceSearch};
+use super::{Candidate, Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
-use crate::trace::incarnations::MAX_UNDONE_STEPS;
+use crate::trace::schedule::Event;
 use crate::trace::Step;
+
+/// The results of executing a candidate.
+pub(super) struct Successors {
+    pub(super) states: Vec<TraceState>,
+    /// The cut of all those states.
+    pub(super) cut: Cut,
+    pub(super) transition: Transition,
+    /// `true` if the same recorded step has other effects left to try. A step can have several effects because of its
+    /// mapping macros, which may, for example, deliver or lose a message.
+    pub(super) has_other_effects: bool,
+}
 
 impl<'m> TraceSearch<'m> {
     /// Returns the steps that the search should try from the model state `state`, with the most likely first. `cut`
     /// holds the number of recorded steps that each process has taken so far.
     pub(super) fn candidates(&self, state: &TraceState, cut: &Cut) -> Vec<Candidate> {
-        let mut crashed = None;
+        let (process_count, mut crashed) = (self.logs.steps.len(), None);
         // A restarting process was down in the meantime, so it must reach its restart label before any other process
         // continues.
-        for (n, taken) in cut.iter().enumerate() {
-            let next = self.steps[n].and_then(|log| log.get(*taken as usize)).filter(|step| step.starts_again);
-            match next.map(|step| *step.label == *self.model.name_and_label(n, state).1) {
+        for (n, taken) in cut[..process_count].iter().enumerate() {
+            let next = self.next_step(n, cut).filter(|step| step.starts_again);
+            // The rules for restarts leave out some behaviours, such as a crash step that comes later.
+            self.has_skipped.set(self.has_skipped.get() || next.is_some());
+            match next.map(|step| *step.label == *state.label(n)) {
                 Some(false) => return vec![Candidate::Restart(n)],
                 Some(true) if !self.crashes.can_restart(n, state, *taken as usize) => return Vec::new(),
                 Some(true) if self.has_crash_step(n, state, cut) => crashed = Some(Candidate::Restart(n)),
                 _ => {}
             }
         }
-        let next = |n: usize| self.ranks[n].get(cut[n] as usize).copied();
-        let mut recorded: Vec<_> = (0..cut.len()).filter_map(|n| Some((next(n)?, n))).collect();
+        let mut recorded: Vec<_> = (0..cut.len()).filter_map(|n| Some((self.rank(n, cut)?, n))).collect();
         recorded.sort_unstable();
-        let first = recorded.first().map_or(0, |(rank, _)| *rank);
+        let (first, count) = (recorded.first().map_or(0, |(rank, _)| *rank), recorded.len());
         if self.heuristics.sends_late {
             let only_writes = |step: &Step| step.accesses().iter().all(|access| access.is_write);
             recorded.sort_by_cached_key(|(_, n)| self.next_step(*n, cut).is_some_and(only_writes));
         }
-        // Real-time order: an operation must come after every operation that returned before it was invoked.
-        let returned = recorded.iter().filter_map(|(_, n)| Some(self.next_step(*n, cut)?.time)).min();
-        let near = recorded.iter().filter(|(rank, n)| match self.next_step(*n, cut).and_then(|step| step.called) {
-            Some(called) => returned.is_none_or(|returned| called <= returned),
-            None => *rank <= first + self.heuristics.window,
-        });
+        let called = |n: usize| self.next_step(n, cut).and_then(|step| step.called);
+        recorded.retain(|(rank, n)| called(*n).is_some() || *rank <= first + self.heuristics.window);
+        if recorded.len() < count {
+            self.has_skipped.set(true);
+        }
+        if self.logs.has_calls {
+            // Real-time order: an operation must come after every operation that returned before it was invoked.
+            let returned = (0..process_count).filter_map(|n| Some(self.next_step(n, cut)?.time)).min();
+            recorded.retain(|(_, n)| called(*n).is_none_or(|called| Some(called) <= returned));
+        }
+        let near =
+            recorded.iter().map(|&(_, n)| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
         // An unrecorded process may take any step, and so may a recorded process after its log has ended. A client
-        // history is complete, however, so clients take no further steps.
-        let is_free = |n: &usize| self.steps[*n].is_none_or(|log| log.len() == cut[*n] as usize && !self.has_calls);
-        let free = (0..cut.len()).filter(is_free).map(Candidate::Unrecorded);
+        // history is complete, however, so clients take no further steps. So is the record of merges.
+        let is_free = |n: &usize| match self.logs.steps[*n] {
+            Some(log) => log.len() == cut[*n] as usize && !self.logs.has_calls,
+            None => !self.merges.is_merger(*n),
+        };
+        let free = (0..process_count).filter(is_free).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
             let left = self.in_doubt_count(*n, cut);
-            left > 0 && self.crashes.can_restart(*n, state, cut[*n] as usize + left)
+            left > 0 && (*n >= process_count || self.crashes.can_restart(*n, state, cut[*n] as usize + left))
         };
         let undone = (0..cut.len()).filter(is_undone);
         let (lost, undone): (Vec<_>, Vec<_>) = undone.partition(|n| self.is_next_step_undone(*n, cut));
         let (lost, undone) = (lost.into_iter().map(Candidate::Undone), undone.into_iter().map(Candidate::Undone));
-        let restarts = crashed.into_iter().chain(lost);
-        restarts.chain(near.map(|(_, n)| Candidate::Recorded(*n, 0))).chain(free).chain(undone).collect()
+        crashed.into_iter().chain(lost).chain(near).chain(undone).chain(free).collect()
+    }
+
+    /// Returns the position of the next event of lane `n` in the search's order, if the lane has events left.
+    pub(super) fn rank(&self, n: usize, cut: &Cut) -> Option<usize> {
+        self.ranks[n].get(cut[n] as usize).copied()
     }
 
     /// Returns `true` if the search should insert a crash of process `n` before its next recorded step.
@@ -80,103 +105,123 @@ impl<'m> TraceSearch<'m> {
         self.crashes.is_first_undone(n, cut[n] as usize)
     }
 
-    /// Returns how many of the next recorded steps of process `n` may have been undone by a crash.
-    ///
-    /// If the log shows a restart within `MAX_UNDONE_STEPS` steps, the result is the number of steps before that
-    /// restart. If the process was killed and has only one step left, the result is 1. Otherwise it is 0.
-    pub(super) fn in_doubt_count(&self, n: usize, cut: &Cut) -> usize {
-        let remaining = self.steps[n].and_then(|log| log.get(cut[n] as usize..)).unwrap_or_default();
-        let next_restart = remaining.iter().take(MAX_UNDONE_STEPS).position(|step| step.starts_again);
-        next_restart.unwrap_or_else(|| usize::from(remaining.len() == 1 && self.was_killed[n]))
+    /// Returns how many of the next events of lane `n` may have been undone by a crash.
+    fn in_doubt_count(&self, n: usize, cut: &Cut) -> usize {
+        match n.checked_sub(self.logs.steps.len()) {
+            None => self.logs.in_doubt_count(n, cut[n] as usize),
+            Some(replica) => self.problem.causality.replicas.in_doubt_count(replica, cut[n] as usize),
+        }
     }
 
-    /// Executes the step `candidate` from a search node. Returns the resulting model states, each with the number of
-    /// recorded steps that every process has then taken.
-    ///
-    /// Also returns `true` if the same recorded step has another effect left to try. A step can have several effects
-    /// because of its mapping macros, which may, for example, deliver or lose a message.
+    /// Executes the step `candidate` from a search node.
     pub(super) fn successors(
-        &self,
+        &mut self,
         candidate: Candidate,
         NodeContents { state, cut, .. }: &NodeContents,
-    ) -> (Vec<(TraceState, Cut)>, bool) {
-        match candidate {
-            Candidate::Unrecorded(n) => {
-                (self.unrecorded_states(n, state).into_iter().map(|state| (state, cut.clone())).collect(), false)
-            }
-            Candidate::Restart(n) => {
-                let label = self.next_step(n, cut).map_or("", |step| &step.label);
-                let all = self.unrecorded_states(n, state).into_iter();
-                let (mut starts, others) =
-                    all.partition::<Vec<_>, _>(|state| *self.model.name_and_label(n, state).1 == *label);
-                starts.retain(|state| self.crashes.can_restart(n, state, cut[n] as usize));
-                if self.loses_variables(n, cut) && starts.iter().any(|state| self.model.is_reset(n, state)) {
-                    starts.retain(|state| self.model.is_reset(n, state));
-                }
-                // If no step reaches the restart label, the process may have crashed before it logged its last step.
-                let states = if starts.is_empty() { others } else { starts };
-                (states.into_iter().map(|state| (state, cut.clone())).collect(), false)
-            }
+    ) -> Successors {
+        let (replicas, mut after, mut has_other_effects) = (&self.problem.causality.replicas, cut.clone(), false);
+        let (transition, states) = match candidate {
+            Candidate::Unrecorded(n) => (Transition::Unrecorded(n), self.unrecorded_states(n, state)),
+            Candidate::Restart(n) => (Transition::Unrecorded(n), self.restarted_states(n, state, cut)),
             Candidate::Undone(n) => {
-                let mut after = cut.clone();
                 after[n] += self.in_doubt_count(n, cut) as u32;
-                (vec![(state.clone(), after)], false)
+                (Transition::Skipped, vec![state.clone()])
             }
-            Candidate::Recorded(n, nth) => {
-                let Some(step) = self.next_step(n, cut) else { return (Vec::new(), false) };
-                if *self.model.name_and_label(n, state).1 != *step.label
-                    || step.starts_again && !self.crashes.can_restart(n, state, cut[n] as usize)
-                {
-                    return (Vec::new(), false);
-                }
-                let accesses = step.accesses();
-                let effects = self.effects(n, state, cut, &accesses);
-                let Some(chosen) = effects.get(nth) else { return (Vec::new(), false) };
-                let (states, _) = self.model.recorded_successors(n, state, (cut[n], &accesses), chosen);
-                let mut after = cut.clone();
+            Candidate::Merge(n) => {
                 after[n] += 1;
-                (states.into_iter().map(|state| (state, after.clone())).collect(), nth + 1 < effects.len())
+                self.has_skipped.set(true);
+                let merge = (n - self.logs.steps.len(), cut[n] as usize);
+                match self.merges.merge((self.model, self.logs, replicas), merge, state) {
+                    Some((process, states)) => (Transition::Unrecorded(process), states),
+                    None => (Transition::Skipped, vec![state.clone()]),
+                }
             }
+            Candidate::Recorded(n) | Candidate::Alternatives(n) => {
+                let is_greedy = matches!(candidate, Candidate::Recorded(_));
+                after[n] += 1;
+                let (step, states) = (Event::new(n, cut[n] as usize), self.recorded_states(n, state, cut, is_greedy));
+                has_other_effects = states.1;
+                if !states.0.is_empty() {
+                    self.merges.on_step(replicas, step, state);
+                }
+                (Transition::Recorded(step), states.0)
+            }
+        };
+        Successors { states, cut: after, transition, has_other_effects }
+    }
+
+    /// Returns the states that an unrecorded step of process `n` leads to, on the way to its restart.
+    fn restarted_states(&self, n: usize, state: &TraceState, cut: &Cut) -> Vec<TraceState> {
+        let label = self.next_step(n, cut).map_or("", |step| &step.label);
+        let all = self.unrecorded_states(n, state).into_iter();
+        let (mut starts, others) = all.partition::<Vec<_>, _>(|state| state.label(n) == label);
+        starts.retain(|state| self.crashes.can_restart(n, state, cut[n] as usize));
+        if self.loses_variables(n, cut) && starts.iter().any(|state| self.model.is_reset(n, state)) {
+            starts.retain(|state| self.model.is_reset(n, state));
         }
+        // If no step reaches the restart label, the process may have crashed before it logged its last step.
+        if starts.is_empty() {
+            others
+        } else {
+            starts
+        }
+    }
+
+    /// Returns the states that the next recorded step of process `n` leads to, with the likeliest last, and `true` if
+    /// other effects of its mapping macros remain to be tried.
+    ///
+    /// If `is_greedy` is `true`, each access has only the effect that the recorded causality suggests.
+    fn recorded_states(&self, n: usize, state: &TraceState, cut: &Cut, is_greedy: bool) -> (Vec<TraceState>, bool) {
+        let Some(step) = self.next_step(n, cut).filter(|step| *step.label == *state.label(n)) else {
+            return (Vec::new(), false);
+        };
+        let (accesses, event) = (step.accesses(), Event::new(n, cut[n] as usize));
+        let state = self.with_open_reads(n, state, &accesses);
+        let cost = |access, before: &[Value], after: &[Value]| {
+            self.problem.causality.messages.cost(event, access, &self.read_counts, [before, after])
+        };
+        let (effects, is_all) = self.model.effects(n, &state, &accesses, &self.problem.open, (&cost, is_greedy));
+        if !is_greedy && !is_all {
+            self.has_skipped.set(true);
+        }
+        let successors = |effects| self.model.recorded_successors(n, &state, &accesses, effects);
+        let states: Vec<_> = effects.iter().rev().flat_map(successors).collect();
+        // Other effects cannot help a step that fails, unless it also accesses their variables without a mapping macro.
+        let is_futile = states.is_empty()
+            && effects.first().is_some_and(|effects| {
+                let plain = self.model.program().plain_globals(self.model.process(n));
+                effects.last().all(|(variable, _)| !plain.contains(&variable))
+            });
+        (states, is_greedy && !is_all && !is_futile)
+    }
+
+    /// Returns `state` with the unmapped open variables set to the values that process `n` read in these `accesses`.
+    pub(super) fn with_open_reads<'s>(
+        &self,
+        n: usize,
+        state: &'s TraceState,
+        accesses: &[Access],
+    ) -> Cow<'s, TraceState> {
+        let mut state = Cow::Borrowed(state);
+        if self.problem.reads_open[n] {
+            let TraceState { globals, processes } = state.to_mut();
+            self.model.program().assume_open_reads(globals, &processes[n], accesses, &self.problem.open);
+        }
+        state
     }
 
     /// Returns the model states that process `n` can reach from `state` in one step. The search uses them when it
     /// assumes that the process took a step that no log contains.
     fn unrecorded_states(&self, n: usize, state: &TraceState) -> Vec<TraceState> {
-        // A recorded process has large local variables and takes few unrecorded steps, so its successors are not worth
-        // hashing by value.
-        let (states, is_all) = if self.steps[n].is_some() {
-            self.model.final_successors(n, state)
-        } else {
-            self.model.unrecorded_successors(n, state)
-        };
+        let (states, is_all) = self.model.unrecorded_successors(n, state, &[]);
         if !is_all {
             self.has_skipped.set(true);
         }
         states
     }
 
-    /// Returns the first recorded step of process `n` that the search has not yet taken, if there is one. `cut` holds
-    /// the number of steps that each process has taken.
+    /// Returns the first recorded step of lane `n` that the search has not yet taken, if there is one.
     pub(super) fn next_step(&self, n: usize, cut: &Cut) -> Option<&'m Step> {
-        self.steps[n]?.get(cut[n] as usize)
-    }
-
-    /// Returns the ways in which a recorded step of process `n` can change the model's global variables. `accesses`
-    /// holds the step's reads and writes.
-    ///
-    /// There can be several, because a mapping macro may, for example, deliver or lose a message. Those that agree best
-    /// with the reads later in the recording come first.
-    pub(super) fn effects(&self, n: usize, state: &TraceState, cut: &Cut, accesses: &[Access]) -> Vec<Effects> {
-        let score = |effects: &Effects| self.future_reads.score(state, effects, cut);
-        let (mut effects, is_all) = self.model.effects(n, state, accesses, self.open, &score);
-        if !is_all {
-            self.has_skipped.set(true);
-        }
-        if effects.len() > 1 {
-            effects.sort_by_cached_key(|effects| Reverse(score(effects)));
-            effects.dedup();
-        }
-        effects
+        self.logs.steps.get(n).copied()??.get(cut[n] as usize)
     }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use mpcal_values::steps::ReplicaVersion;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -72,7 +73,7 @@ pub(super) async fn run<K: Data, C: Crdt>(
     retry: Duration,
     notify: Arc<Notify>,
 ) {
-    let Ok(incarnation) = crate::host::unique() else { return };
+    let Some(incarnation) = cell.upgrade().map(|cell| cell.state.lock().incarnation) else { return };
     let barrier = FlushBarrier::default();
     let mut gossip = Gossip { cell, links, me, incarnation, peers: BTreeMap::new(), retry, barrier };
     let (mut book, mut book_version) = (peers.to_map(), 0);
@@ -175,7 +176,7 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
         match message {
             Message::Update { from, incarnation, version, state } => {
                 let Some(cell) = self.cell.upgrade() else { return };
-                let marks = cell.merge(state);
+                let marks = cell.merge(state, ReplicaVersion { incarnation: incarnation as u32, version });
                 self.observe_incarnation(&from, incarnation);
                 let (me, mine) = (self.me.clone(), self.incarnation);
                 let ack = Message::Ack { from: me, incarnation: mine, acked_incarnation: incarnation, version };

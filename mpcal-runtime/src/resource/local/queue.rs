@@ -64,6 +64,8 @@ struct QueueEntry<M> {
     content: M,
     /// The id of the sender. A selective receive keeps the order of the messages that have the same id.
     sender: u64,
+    /// The sender's sequence number for the message, which identifies it in the step log, or 0 if it has none.
+    number: u64,
     /// The serialized message, for the write-ahead log. Only a durable queue needs it, and only for a message from a
     /// local sender. It is empty otherwise.
     encoded: Bytes,
@@ -77,7 +79,7 @@ struct QueueEntry<M> {
 
 impl<M> QueueEntry<M> {
     fn new(content: M, sender: u64) -> Self {
-        Self { content, sender, encoded: Bytes::new(), marks: FlushBarrier::default(), origin: None }
+        Self { content, sender, number: 0, encoded: Bytes::new(), marks: FlushBarrier::default(), origin: None }
     }
 }
 
@@ -90,6 +92,10 @@ pub(in crate::resource) struct QueueStaging<M> {
     selected: Vec<usize>,
     /// The sender id of the messages in `delivered`.
     pub(in crate::resource) sender: u64,
+    /// The sequence number of the first message in `delivered`.
+    first_number: u64,
+    /// The sender and the sequence number of the queued message that the section received last.
+    pub(in crate::resource) last_received: Option<(u64, u64)>,
     /// The number of messages that had ever been consumed from the queue when this critical section first tried to
     /// receive.
     ///
@@ -117,6 +123,8 @@ impl<M> Default for QueueStaging<M> {
             taken: 0,
             selected: Vec::new(),
             sender: LOCAL_SENDER,
+            first_number: 0,
+            last_received: None,
             seen_taken: None,
             seen_end: false,
             awaits: None,
@@ -128,6 +136,15 @@ impl<M> Default for QueueStaging<M> {
 }
 
 impl<M> QueueStaging<M> {
+    /// Returns the sequence number of the message that the section sent last. The section's messages are numbered
+    /// consecutively, and its first one gets the number `unused`.
+    pub(in crate::resource) fn number_last_sent(&mut self, unused: u64) -> u64 {
+        if self.delivered.len() == 1 {
+            self.first_number = unused;
+        }
+        self.first_number + self.delivered.len().saturating_sub(1) as u64
+    }
+
     /// Records that the critical section depends on the queue's exact length, for example because it found the queue
     /// empty or full.
     ///
@@ -254,6 +271,7 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         staged.seen_taken.get_or_insert(state.taken);
         if let Some(message) = state.messages.get(staged.taken) {
             staged.taken += 1;
+            staged.last_received = Some((message.sender, message.number));
             return Ok((message.content.clone(), staged.taken < state.messages.len() + staged.delivered.len()));
         }
         staged.observe_end(Awaits::Message);
@@ -322,7 +340,7 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// The queue's capacity is not checked, because flow control already limits the messages from each remote sender.
     pub(in crate::resource) fn push(&self, message: M, sender: u64, origin: Arc<dyn MessageOrigin>, number: u64) {
         let _guard = self.core.outside_change();
-        let message = QueueEntry { origin: Some((origin, number)), ..QueueEntry::new(message, sender) };
+        let message = QueueEntry { origin: Some((origin, number)), number, ..QueueEntry::new(message, sender) };
         let mut state = self.state.lock();
         state.messages.push_back(message);
         let length = state.messages.len();
@@ -333,17 +351,17 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// Sends a message without waiting, or returns the message as `Err` if the queue is full. This method is for code
     /// that runs outside critical sections.
     pub(in crate::resource) fn try_push(&self, message: M) -> Result<(), M> {
-        self.try_push_from(message, LOCAL_SENDER)
+        self.try_push_from(message, LOCAL_SENDER, 0)
     }
 
     /// Like [`try_push`](Self::try_push), for a message from the node `sender`.
-    pub(in crate::resource) fn try_push_from(&self, message: M, sender: u64) -> Result<(), M> {
+    pub(in crate::resource) fn try_push_from(&self, message: M, sender: u64, number: u64) -> Result<(), M> {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         if state.messages.len() >= self.capacity {
             return Err(message);
         }
-        state.messages.push_back(QueueEntry::new(message, sender));
+        state.messages.push_back(QueueEntry { number, ..QueueEntry::new(message, sender) });
         let length = state.messages.len();
         drop(state);
         self.changed(length);
@@ -445,10 +463,10 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             }
             if !staged.delivered.is_empty() {
                 let mut encoded = staged.encoded.drain(..);
-                for content in staged.delivered.drain(..) {
+                for (number, content) in (staged.first_number..).zip(staged.delivered.drain(..)) {
                     let encoded = encoded.next().unwrap_or_default();
                     let entry = QueueEntry::new(content, staged.sender);
-                    state.messages.push_back(QueueEntry { encoded, marks: marks.clone(), ..entry });
+                    state.messages.push_back(QueueEntry { number, encoded, marks: marks.clone(), ..entry });
                 }
             }
             for (origin, number) in staged.positions().filter_map(|position| state.messages[position].origin.as_ref()) {

@@ -103,10 +103,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_values::steps::Cause;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::outbox::DrainGoal;
+use self::outbox::Outbox;
 use self::routes::{RouteOptions, Routes, Tasks};
 use super::peers::Peers;
 use super::secret::Secret;
@@ -114,6 +116,7 @@ use crate::base::error::{Abort, Error, StepResult};
 use crate::base::identity::Identity;
 use crate::host::Listener;
 use crate::resource::local::queue::Queue;
+use crate::step_log::message_id;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::Data;
@@ -264,6 +267,8 @@ struct MailboxesInner<K: Data, M: Message> {
     inboxes: Vec<(K, Arc<Queue<M>>)>,
     routes: Arc<Routes<K>>,
     address: Option<SocketAddr>,
+    /// The id under which the inboxes of other nodes keep this node's messages.
+    sender: u64,
     delivery: Delivery,
     /// The test for messages that later ones may overtake.
     is_bulk: Option<fn(&M) -> bool>,
@@ -346,7 +351,15 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         let inboxes = sorted.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
         let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
         let routes = Arc::new(Routes::new::<M>(Peers::new(), BTreeSet::new(), None, RouteOptions::default()));
-        Self::new(MailboxesInner { inboxes, routes, address: None, delivery, is_bulk: None, _tasks: Arc::default() })
+        Self::new(MailboxesInner {
+            inboxes,
+            routes,
+            address: None,
+            sender: 0,
+            delivery,
+            is_bulk: None,
+            _tasks: Arc::default(),
+        })
     }
 
     fn new(inner: MailboxesInner<K, M>) -> Self {
@@ -427,7 +440,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Reads the oldest message of any one sender.
     pub(crate) fn read_any(&self, section: &mut Section, index: &K) -> StepResult<M> {
-        self.inbox(index)?.receive_from_any(section)
+        let inbox = self.inbox(index)?;
+        inbox.receive_from_any(section).inspect(|_| record_receive(section, inbox, index))
     }
 
     pub(in crate::resource) fn inbox(&self, index: &K) -> StepResult<&Arc<Queue<M>>> {
@@ -436,6 +450,28 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             Error::Resource(format!("cannot read mailbox {name}: it is not on this node; list it as a local mailbox"))
         };
         Ok(self.local_inbox(index).ok_or_else(missing)?)
+    }
+}
+
+/// Records in the step log, if there is one, which message the section has just taken from the inbox at `index`.
+fn record_receive<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
+    if section.recorder().is_none() {
+        return;
+    }
+    if let (Some((sender, number)), Some(recorder)) = (section.stage(inbox).last_received.take(), section.recorder()) {
+        recorder.cause(false, |access| Cause::Received(access, message_id(sender, index, number)));
+    }
+}
+
+/// Records in the step log, if there is one, which message the section has just put into the inbox at `index`.
+fn record_local_send<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
+    let Some(unused) = section.recorder().map(|recorder| recorder.next_local_message()) else { return };
+    // A durable inbox has one sender id for all local processes, so each of them starts at another number.
+    let unused = unused + ((section.process_hash() & 0xffff) << 24);
+    let staged = section.stage(inbox);
+    let id = message_id(staged.sender, index, staged.number_last_sent(unused));
+    if let Some(recorder) = section.recorder() {
+        recorder.cause(true, |access| Cause::Sent(access, id));
     }
 }
 
@@ -449,25 +485,34 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
             return self.read_any(section, index);
         }
         let inbox = self.inbox(index)?;
-        inbox.receive(section.stage(inbox))
+        inbox.receive(section.stage(inbox)).inspect(|_| record_receive(section, inbox, index))
     }
 
     fn write(&mut self, section: &mut Section, index: &K, value: M) -> StepResult<()> {
         if let Some(inbox) = self.local_inbox(index) {
             if self.inner.delivery == Delivery::Durable {
                 let encoded = wire::encode(&value);
-                return inbox.deliver_durable(section.stage(inbox), value, encoded);
+                let delivered = inbox.deliver_durable(section.stage(inbox), value, encoded);
+                return delivered.inspect(|()| record_local_send(section, inbox, index));
             }
             let sender = section.process_hash();
             let staged = section.stage(inbox);
             staged.sender = sender;
             return match inbox.deliver(staged, value) {
                 Err(Abort::Retry) if !self.inner.delivery.is_reliable() => Ok(()),
-                other => other,
+                other => other.inspect(|()| record_local_send(section, inbox, index)),
             };
         }
         let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
-        outbox.send(section.stage(&outbox), &value, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(&value)))
+        let staged = section.stage(&outbox);
+        let position = Outbox::staged_count(staged);
+        outbox.send(staged, &value, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(&value)))?;
+        if let (true, Some(recorder)) = (Outbox::staged_count(staged) > position, section.recorder()) {
+            // The number is off if another section sends first. Trace validation then identifies the message by value.
+            let id = message_id(self.inner.sender, index, outbox.next_sequence() + position as u64);
+            recorder.cause(true, |access| Cause::Sent(access, id));
+        }
+        Ok(())
     }
 
     fn class(&self) -> Durability {

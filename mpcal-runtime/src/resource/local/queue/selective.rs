@@ -73,7 +73,10 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
             return Err(Abort::Retry);
         };
         let message = match state.messages.get(position) {
-            Some(message) => message.content.clone(),
+            Some(message) => {
+                staged.last_received = Some((message.sender, message.number));
+                message.content.clone()
+            }
             None => {
                 staged.observe_end(Awaits::Change);
                 staged.delivered[position - state.messages.len()].clone()

@@ -191,6 +191,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             config,
         });
         endpoint.check_size()?;
+        let sender = endpoint.info(true).sender();
         let address = listener.as_ref().map(Listener::local_addr).transpose()?;
         let tasks = Arc::new(Mutex::new(JoinSet::new()));
         routes.link(&book, &endpoint, &tasks);
@@ -200,7 +201,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         }
         let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
         tasks.lock().spawn(host::boxed_task(follow));
-        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, delivery, is_bulk, _tasks: tasks }))
+        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, sender, delivery, is_bulk, _tasks: tasks }))
     }
 }
 

@@ -150,7 +150,7 @@ impl Endpoint {
     }
 
     /// Returns this node's handshake metadata. `sends` is `true` if this node will send messages over the connection.
-    fn info(&self, sends: bool) -> PeerInfo {
+    pub(super) fn info(&self, sends: bool) -> PeerInfo {
         PeerInfo {
             version: wire::VERSION,
             model: self.config.model,

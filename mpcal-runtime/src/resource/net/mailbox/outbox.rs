@@ -177,6 +177,17 @@ impl Outbox {
         Ok(())
     }
 
+    /// Returns the number of messages in `staged`.
+    pub(super) fn staged_count(staged: &OutboxStaging) -> usize {
+        staged.messages.len()
+    }
+
+    /// Returns the sequence number of the next message to be queued.
+    pub(super) fn next_sequence(&self) -> u64 {
+        let queue = self.queue.lock();
+        queue.first + queue.messages.len() as u64
+    }
+
     fn too_large(&self, size: usize) -> Abort {
         let (name, most) = (&self.name, self.max_message.load(Ordering::Relaxed));
         let message = format!(

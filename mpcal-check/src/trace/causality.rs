@@ -1,0 +1,64 @@
+//! [`Causality`]: all that a recording says about the order of its events, in the form that guides the search.
+
+use mpcal_values::steps::Cause;
+
+use super::logs::Logs;
+use super::messages::Messages;
+use super::recording::Recording;
+use super::replicas::Replicas;
+use super::schedule::{ranks, Dependency, Event};
+use crate::engine::interpreted::Interpreted;
+
+/// The evidence by which a search orders the recorded events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Order {
+    /// Timestamps alone. The recorded merges are ignored.
+    Time,
+    /// Timestamps, except that a cause precedes its effect.
+    Causal,
+    /// The causal order, in which the messages to one mailbox are also sent in the order in which they are read.
+    Arrival,
+}
+
+/// The messages and replicas of a recording, and the order of its events.
+pub(super) struct Causality<'m> {
+    pub(super) messages: Messages<'m>,
+    pub(super) replicas: Replicas,
+    /// The timestamps of each [lane](super::schedule).
+    times: Vec<Vec<i64>>,
+    dependencies: Vec<Dependency>,
+}
+
+impl<'m> Causality<'m> {
+    /// Analyzes the `logs` of `recording`. `open` has a flag for each global variable that is not to be analyzed.
+    pub(super) fn new(model: &'m Interpreted, recording: &Recording, logs: &Logs<'_>, open: &[bool]) -> Self {
+        let (mut messages, mut replicas, mut times) = (Messages::new(model), Replicas::default(), Vec::new());
+        for n in 0..logs.steps.len() {
+            for (at, step) in logs.of(n).iter().enumerate() {
+                let (event, causes) = (Event::new(n, at), step.causes());
+                for (position, access) in (0..).zip(step.accesses()) {
+                    let Some(location) = model.mapped(n, &access).filter(|(at, _)| !open[usize::from(*at)]) else {
+                        continue;
+                    };
+                    match causes.iter().find(|cause| matches!(cause, Cause::Replica(own, _) if *own == position)) {
+                        Some(Cause::Replica(_, state)) => replicas.add(event, location, *state, access.is_write),
+                        _ => messages.add((event, step.time), position, &access, location, &causes),
+                    }
+                }
+            }
+            times.push(logs.of(n).iter().map(|step| step.time).collect());
+        }
+        let mut dependencies = messages.pair();
+        dependencies.extend(replicas.finish(recording.merges(), &mut times));
+        Self { messages, replicas, times, dependencies }
+    }
+
+    /// Returns the position of each lane's events in this `order`.
+    pub(super) fn ranks(&self, logs: &Logs<'_>, order: Order) -> Vec<Vec<usize>> {
+        if order == Order::Time {
+            return ranks(&self.times[..logs.steps.len()], Vec::new());
+        }
+        let dependencies = self.dependencies.iter().filter(|own| order == Order::Arrival || !own.is_preference);
+        ranks(&self.times, dependencies.copied().collect())
+    }
+}

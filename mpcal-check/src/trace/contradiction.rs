@@ -1,0 +1,103 @@
+//! The search for a recorded step that contradicts the model in every interleaving.
+//!
+//! Each process's log is replayed in isolation, with the logged result for each read. That takes linear time, and finds
+//! the mismatches that lie in the process itself, such as a wrong write or a variable that a restart has reset. The
+//! search for a behaviour could show the same only by trying all interleavings.
+
+use std::collections::VecDeque;
+
+use mpcal_compiler::eval::{Isolated, IsolatedStep};
+
+use super::incarnations::CrashAnalysis;
+use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::schedule::Event;
+use crate::engine::interpreted::trace_state::TraceState;
+use crate::engine::interpreted::Interpreted;
+
+/// The number of possible local states at which the replay of a process gives up.
+const MAX_STATES: usize = 256;
+
+/// A recorded step that no behaviour of the model contains.
+pub(super) struct Contradiction {
+    pub(super) step: Event,
+    pub(super) why: String,
+}
+
+/// Returns the earliest contradiction in `logs` that isolated replays from the `initial` states reveal.
+pub(super) fn find(
+    model: &Interpreted,
+    logs: &Logs<'_>,
+    initial: &[TraceState],
+    open: &[bool],
+) -> Option<Contradiction> {
+    let crashes = CrashAnalysis::new(model, logs);
+    let of_process = |n: usize| {
+        let isolate = |state: &TraceState| model.program().isolate(&state.globals, &state.processes[n], open);
+        replay(model, logs, &crashes, n, distinct(initial.iter().map(isolate))?)
+    };
+    (0..logs.steps.len()).filter_map(of_process).min_by_key(|own| logs.of(own.step.lane())[own.step.index()].time)
+}
+
+/// Returns the distinct `states`, or `None` if there are too many.
+fn distinct(states: impl IntoIterator<Item = Isolated>) -> Option<Vec<Isolated>> {
+    let mut all = Vec::new();
+    for state in states {
+        if !all.contains(&state) {
+            all.push(state);
+        }
+        if all.len() > MAX_STATES {
+            return None;
+        }
+    }
+    Some(all)
+}
+
+fn replay(
+    model: &Interpreted,
+    logs: &Logs<'_>,
+    crashes: &CrashAnalysis<'_>,
+    n: usize,
+    mut states: Vec<Isolated>,
+) -> Option<Contradiction> {
+    let (program, first) = (model.program(), states.first()?.clone());
+    // The states before each of the steps that a crash may undo, and the latest restart that lost local variables.
+    let (mut crash_points, mut restart) = (VecDeque::<(usize, Vec<Isolated>)>::new(), None);
+    for (at, step) in logs.of(n).iter().enumerate() {
+        if step.starts_again {
+            let (fitting, last) = (crashes.crash_points(n, at), crash_points.back().map(|(point, _)| *point));
+            crash_points.push_back((at, std::mem::take(&mut states)));
+            let is_likely = |point: &usize| fitting.is_empty() || fitting.contains(point) || Some(*point) >= last;
+            let crashed = crash_points.drain(..).filter(|(point, _)| is_likely(point)).flat_map(|(_, states)| states);
+            let restarted: Option<Vec<_>> =
+                crashed.map(|state| program.restart_isolated(&state, &step.label)).collect();
+            states = distinct(restarted?)?;
+            let lost = program.variables_not_reset(states.first()?, &first).join("`, `");
+            restart = (step.forgets && !lost.is_empty()).then_some((at, lost));
+        }
+        let (accesses, mut next) = (step.accesses(), Vec::new());
+        for state in states.iter().filter(|state| state.label() == &*step.label) {
+            let IsolatedStep::Decided(after) = program.run_isolated(state, &accesses) else { return None };
+            next.extend(after);
+        }
+        let is_in_doubt = logs.in_doubt_count(n, at) > 0;
+        if let (Some(state), true, false) = (states.last(), next.is_empty(), is_in_doubt) {
+            let mut why = match states.iter().rfind(|state| state.label() == &*step.label) {
+                Some(state) => program.explain_isolated(model.sources(), state, &accesses)?,
+                None => format!("in the model, the process is at the label {}", state.label()),
+            };
+            if let Some((at, lost)) = restart {
+                why += &format!(
+                    "; the process restarted before step {}, but the model has no step that resets `{lost}`",
+                    at + 1
+                );
+            }
+            return Some(Contradiction { step: Event::new(n, at), why });
+        }
+        let before = std::mem::replace(&mut states, distinct(next)?);
+        if is_in_doubt && !before.is_empty() {
+            crash_points.drain(..usize::from(crash_points.len() == MAX_UNDONE_STEPS));
+            crash_points.push_back((at, before));
+        }
+    }
+    None
+}

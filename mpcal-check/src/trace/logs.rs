@@ -1,0 +1,83 @@
+//! [`Logs`]: the steps of a recording, arranged by the processes of the model.
+
+use std::collections::HashSet;
+
+use super::recording::{ProcessLog, Recording, Step};
+use super::schedule::Event;
+use super::StepId;
+use crate::engine::interpreted::Interpreted;
+
+/// The maximum number of recorded steps that trace validation assumes one crash can undo. A crash undoes a step if the
+/// step's writes had not yet reached the disk.
+pub(super) const MAX_UNDONE_STEPS: usize = 200;
+
+/// The recorded steps of each process of a model. Processes are identified by their indices in the model.
+pub(super) struct Logs<'m> {
+    /// For each process, its recorded steps, or `None` if it was not recorded.
+    pub(super) steps: Vec<Option<&'m [Step]>>,
+    /// For each process, the indices of the steps that follow a restart.
+    pub(super) restarts: Vec<Vec<usize>>,
+    was_killed: Vec<bool>,
+    /// For each recorded process, its index in the recording.
+    positions: Vec<usize>,
+    /// The number of recorded steps.
+    pub(super) len: usize,
+    /// `true` if the recording contains client operations, each with an invocation time and a return time. Operations
+    /// that overlap in time may be matched in either order.
+    pub(super) has_calls: bool,
+}
+
+impl<'m> Logs<'m> {
+    /// Arranges the steps of `recording`. Fails if it names a process or a parameter that `model` does not have.
+    pub(super) fn new(model: &Interpreted, recording: &'m Recording) -> Result<Self, String> {
+        let count = model.process_count();
+        let (mut steps, mut was_killed, mut positions) = (vec![None; count], vec![false; count], vec![0; count]);
+        for (at, ProcessLog { archetype, id, steps: log, was_killed: killed }) in recording.processes.iter().enumerate()
+        {
+            let n = model.find_process(archetype, id).ok_or_else(|| {
+                format!("the model has no process {archetype}({id}): check the constants in its configuration")
+            })?;
+            for access in log.iter().filter(|step| step.called.is_some()).flat_map(Step::accesses) {
+                if !model.program().has_access(model.process(n), &access) {
+                    return Err(format!("archetype {archetype} has no parameter that matches {access}"));
+                }
+            }
+            if steps[n].replace(&log[..]).is_some() {
+                return Err(format!("{archetype}({id}) has both a step log and a history: pass only one of them"));
+            }
+            (was_killed[n], positions[n]) = (*killed, at);
+        }
+        // A client history is complete, so a client without recorded operations did nothing.
+        let is_client = |process: &&ProcessLog| process.steps.iter().any(|step| step.called.is_some());
+        let clients: HashSet<_> = recording.processes.iter().filter(is_client).map(|own| &*own.archetype).collect();
+        for (n, log) in steps.iter_mut().enumerate() {
+            if log.is_none() && clients.contains(model.program().archetype(model.process(n))) {
+                *log = Some(&[]);
+            }
+        }
+        let restarts = |log: &[Step]| (0..log.len()).filter(|at| log[*at].starts_again).collect();
+        let restarts = steps.iter().map(|log| restarts(log.unwrap_or_default())).collect();
+        Ok(Self { steps, restarts, was_killed, positions, len: recording.len(), has_calls: !clients.is_empty() })
+    }
+
+    /// Returns the recorded steps of process `n`.
+    pub(super) fn of(&self, n: usize) -> &'m [Step] {
+        self.steps[n].unwrap_or_default()
+    }
+
+    /// Returns the position of a step in the recording.
+    pub(super) fn id(&self, step: Event) -> StepId {
+        StepId { process: self.positions[step.lane()], step: step.index() }
+    }
+
+    /// Returns how many steps of process `n` a crash may have undone, starting with the step that has the index `at`.
+    ///
+    /// If the log shows a restart within [`MAX_UNDONE_STEPS`] steps, the result is the number of steps before that
+    /// restart. If the process was killed and has only one step left, the result is 1. Otherwise it is 0.
+    pub(super) fn in_doubt_count(&self, n: usize, at: usize) -> usize {
+        let restarts = &self.restarts[n];
+        let distance = restarts.get(restarts.partition_point(|restart| *restart < at)).map(|restart| restart - at);
+        let is_last = || usize::from(at + 1 == self.of(n).len() && self.was_killed[n]);
+        distance.filter(|distance| *distance < MAX_UNDONE_STEPS).unwrap_or_else(is_last)
+    }
+}

@@ -1,0 +1,170 @@
+//! The `with (x \in S)` statements of trace validation, which try a single element if the log says which.
+//!
+//! The element comes from one of two sources. The result of a logged read determines each choice of the mapping macro
+//! that is part of that result. For an unrecorded step, the caller may pass hints.
+
+use mpcal_values::operators as rt;
+use mpcal_values::Value;
+
+use super::context::EvalContext;
+use super::direct::{Direct, Elements};
+use super::section::PathStop;
+use crate::ir::normal::Step;
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
+
+/// The part of a context that only trace validation has. With it, expressions take the [shortcut](super::direct).
+#[derive(Default)]
+pub(super) struct Replay {
+    /// The names that the current path has bound, latest last. A name without a value is bound in the session.
+    pub(super) bound: Vec<(BoundId, Option<Value>)>,
+    /// The elements that each choice of the latest path had, by the index of the choice.
+    options: Vec<Options>,
+    /// The result that the read being replayed must have.
+    pub(super) read: Option<Value>,
+    /// `true` if no `yield` of that read can override another one.
+    pub(super) yields_once: bool,
+    /// The elements that the first `with` statements of each path must choose.
+    pub(super) hints: Vec<Value>,
+    /// The number of hints that the current path has used.
+    pub(super) hint_count: usize,
+}
+
+#[derive(Clone)]
+enum Options {
+    /// The first of some consecutive integers, and their number.
+    Range(i64, usize),
+    List(Vec<Value>),
+}
+
+impl<'r> EvalContext<'r> {
+    /// Executes `with (bound \in set)`, which the steps in `rest` follow.
+    pub(super) fn replay_pick(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<(), PathStop> {
+        let element = match self.forced_element(bound, rest)? {
+            Some(element) if self.contains(set, &element)? => element,
+            Some(_) => return Err(PathStop::Blocked),
+            None => self.choose_element(bound, set, rest)?,
+        };
+        self.bind_value(bound, Ok(element));
+        Ok(())
+    }
+
+    /// Returns the only element that is worth trying for `bound`, if there is one.
+    fn forced_element(&mut self, bound: BoundId, rest: &[Step]) -> Result<Option<Value>, PathStop> {
+        let Some(replay) = &mut self.replay else { return Ok(None) };
+        if let Some(hint) = replay.hints.get(replay.hint_count) {
+            replay.hint_count += 1;
+            return Ok(Some(hint.clone()));
+        }
+        match replay.read.as_ref().filter(|_| replay.yields_once).map(|result| solve_steps(rest, result, bound)) {
+            None | Some(Solution::Any) => Ok(None),
+            Some(Solution::Only(element)) => Ok(Some(element)),
+            Some(Solution::None) => Err(PathStop::Blocked),
+        }
+    }
+
+    fn contains(&self, set: &Expr, element: &Value) -> Result<bool, PathStop> {
+        if let Ok(is_member) = Direct::new(self).contains(set, element) {
+            return Ok(is_member);
+        }
+        let element = self.session().import(element);
+        Ok(self.evaluate(set, |session, set| session.contains(set, element))?)
+    }
+
+    fn choose_element(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<Value, PathStop> {
+        let at = self.trace.len();
+        if at >= self.plan.len() {
+            let elements = Direct::new(self).elements(set);
+            let mut options = match elements {
+                Ok(Elements::Range(first, len)) => Options::Range(first, len),
+                Ok(Elements::Set(set)) => Options::List(set.iter().cloned().collect()),
+                Err(_) => Options::List(self.elements(set)?),
+            };
+            let filter = self.filter_of(rest);
+            if !filter.is_empty() {
+                let mut list = match options {
+                    Options::Range(first, len) => (0..len).map(|at| Value::Int(first + at as i64)).collect(),
+                    Options::List(list) => list,
+                };
+                let len = self.replay_mut().bound.len();
+                list.retain(|element| {
+                    self.bind_value(bound, Ok(element.clone()));
+                    let is_blocked = matches!(self.steps(filter), Err(PathStop::Blocked));
+                    self.replay_mut().bound.truncate(len);
+                    !is_blocked
+                });
+                options = Options::List(list);
+            }
+            let cache = &mut self.replay_mut().options;
+            cache.resize(at, Options::Range(0, 0));
+            cache.push(options);
+        }
+        let len = match &self.replay_mut().options[at] {
+            Options::Range(_, len) => *len,
+            Options::List(list) => list.len(),
+        };
+        let chosen = self.choose(len)?;
+        Ok(match &self.replay_mut().options[at] {
+            Options::Range(first, _) => Value::Int(first + chosen as i64),
+            Options::List(list) => list[chosen].clone(),
+        })
+    }
+
+    pub(super) fn replay_mut(&mut self) -> &mut Replay {
+        self.replay.get_or_insert_default()
+    }
+}
+
+/// The values of a name for which an expression can have a given result.
+#[derive(PartialEq)]
+enum Solution {
+    None,
+    Only(Value),
+    Any,
+}
+
+/// Returns `true` if no path through `steps` has more than one `yield`.
+pub(super) fn yields_once(steps: &[Step]) -> bool {
+    let mut yielding = steps.iter().filter(|step| has_yield(step));
+    yielding.next().is_none_or(|step| step.inner().into_iter().all(yields_once)) && yielding.next().is_none()
+}
+
+fn has_yield(step: &Step) -> bool {
+    matches!(step, Step::Yield(_)) || step.inner().into_iter().flatten().any(has_yield)
+}
+
+/// Returns the values of `name` for which `steps` can yield `result`.
+fn solve_steps(steps: &[Step], result: &Value, name: BoundId) -> Solution {
+    match steps.iter().find(|step| has_yield(step)) {
+        None => Solution::Any,
+        Some(Step::Yield(e)) => solve(e, result, name),
+        Some(branching) => branching.inner().into_iter().fold(Solution::None, |so_far, arm| {
+            match (so_far, solve_steps(arm, result, name)) {
+                (Solution::None, other) | (other, Solution::None) => other,
+                (one, other) if one == other => one,
+                _ => Solution::Any,
+            }
+        }),
+    }
+}
+
+/// Returns the values of `name` for which `e` can equal `result`.
+fn solve(e: &Expr, result: &Value, name: BoundId) -> Solution {
+    let of_parts = |parts: &mut dyn Iterator<Item = (Value, &Expr)>| {
+        let of_part = |(key, e)| rt::value_at(result, &key).map_or(Solution::None, |part| solve(e, part, name));
+        parts.map(of_part).find(|solution| *solution != Solution::Any).unwrap_or(Solution::Any)
+    };
+    match &e.kind {
+        ExprKind::Bound(own) if *own == name => Solution::Only(result.clone()),
+        ExprKind::Record(fields) => of_parts(&mut fields.iter().map(|(field, e)| (field.value(), e))),
+        ExprKind::Tuple(items) => of_parts(&mut (1..).map(Value::Int).zip(items)),
+        ExprKind::Function(bindings, _) => match &bindings[..] {
+            [Binding { names, set, .. }]
+                if names.len() == 1 && matches!(set.kind, ExprKind::Bound(own) if own == name) =>
+            {
+                rt::value_domain(result).map_or(Solution::None, |domain| Solution::Only(Value::Set(domain)))
+            }
+            _ => Solution::Any,
+        },
+        _ => Solution::Any,
+    }
+}

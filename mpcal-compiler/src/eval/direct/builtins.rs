@@ -1,0 +1,156 @@
+//! The built-in operators that the shortcut evaluates.
+
+use mpcal_values::operators as rt;
+use mpcal_values::{Function, Seq, Value};
+
+use super::{sets, Declined, Direct, Meaning, Outcome};
+use crate::base::operators::Op;
+use crate::ir::resolved::{Expr, ExprKind};
+
+impl<'e> Direct<'e> {
+    pub(super) fn builtin(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Value> {
+        Ok(match (op, operands) {
+            (Op::True, []) => Value::Bool(true),
+            (Op::False, []) => Value::Bool(false),
+            (Op::Boolean, []) => Value::Set([false, true].map(Value::Bool).into()),
+            (Op::EmptyBag, []) => Value::Seq(Seq::new()),
+            (Op::Not, [a]) => Value::Bool(!self.truth(a)?),
+            (Op::And, _) => Value::Bool(!self.has_operand(operands, false)?),
+            (Op::Or, _) => Value::Bool(self.has_operand(operands, true)?),
+            (Op::Implies, [a, b]) => Value::Bool(!self.truth(a)? || self.truth(b)?),
+            (Op::Equivalent, [a, b]) => Value::Bool(self.truth(a)? == self.truth(b)?),
+            (Op::Equal | Op::NotEqual, [a, b]) => {
+                Value::Bool(self.value(a)?.equal(&self.value(b)?)? == (op == Op::Equal))
+            }
+            (Op::In | Op::NotIn, [element, set]) => {
+                let element = self.value(element)?;
+                Value::Bool(self.contains(set, &element)? == (op == Op::In))
+            }
+            (Op::SubsetEq, [a, b]) => {
+                let elements = self.set(a)?;
+                Value::Bool(self.contains_all(b, &mut elements.iter())?)
+            }
+            (Op::Union, [a, b]) => Value::Set(sets::union(self.set(a)?, self.set(b)?)),
+            (Op::Intersection, [a, b]) => {
+                let (a, b) = (self.set(a)?, self.set(b)?);
+                Value::Set(if a.len() <= b.len() { a.intersection(&b) } else { b.intersection(&a) })
+            }
+            (Op::Difference, [a, b]) => Value::Set(self.set(a)?.difference(&self.set(b)?)),
+            (Op::PowerSet, [a]) => sets::power_set(&self.set(a)?)?,
+            (Op::BigUnion, [a]) => {
+                let add = |all, set: &Value| match set {
+                    Value::Set(set) => Ok(sets::union(all, set.clone())),
+                    _ => Err(Declined),
+                };
+                Value::Set(self.set(a)?.iter().try_fold(Default::default(), add)?)
+            }
+            (Op::Product, _) => self.product(operands)?,
+            (Op::Domain, [a]) => Value::Set(rt::value_domain(&self.value(a)?)?),
+            (Op::Cardinality, [a]) => Value::Int(i64::try_from(self.elements(a)?.len()).map_err(|_| Declined)?),
+            (Op::Negate, [a]) => Value::Int(rt::negate(self.integer(a)?)?),
+            (Op::Len, [a]) => Value::Int(rt::len(&self.sequence(a)?)),
+            (Op::Head, [a]) => rt::head(&self.sequence(a)?)?,
+            (Op::Tail, [a]) => Value::Seq(rt::tail::<Value>(self.sequence(a)?)?),
+            (Op::Append, [a, b]) => Value::Seq(rt::append(self.sequence(a)?, &self.value(b)?)),
+            (Op::Concat, [a, b]) => Value::Seq(rt::concat(self.sequence(a)?, &self.sequence(b)?)),
+            (Op::SubSeq, [a, from, to]) => {
+                Value::Seq(rt::sub_seq(&self.sequence(a)?, self.integer(from)?, self.integer(to)?)?)
+            }
+            (Op::SelectSeq, [a, test]) => self.select(a, test)?,
+            (Op::Single, [a, b]) => Value::function(rt::single(&self.value(a)?, &self.value(b)?)),
+            (Op::Merge, [a, b]) => merge(self.value(a)?, self.value(b)?)?,
+            (Op::Assert, [a, _]) if self.truth(a)? => Value::Bool(true),
+            (Op::TLCEval, [a]) => self.value(a)?,
+            (_, [a, b]) => self.arithmetic(op, a, b)?,
+            _ => return Err(Declined),
+        })
+    }
+
+    fn arithmetic(&mut self, op: Op, a: &'e Expr, b: &'e Expr) -> Outcome<Value> {
+        let apply: fn(i64, i64) -> Outcome<Value> = match op {
+            Op::Less => |a, b| Ok(Value::Bool(a < b)),
+            Op::Greater => |a, b| Ok(Value::Bool(a > b)),
+            Op::LessEqual => |a, b| Ok(Value::Bool(a <= b)),
+            Op::GreaterEqual => |a, b| Ok(Value::Bool(a >= b)),
+            Op::Plus => |a, b| Ok(Value::Int(rt::add(a, b)?)),
+            Op::Minus => |a, b| Ok(Value::Int(rt::subtract(a, b)?)),
+            Op::Times => |a, b| Ok(Value::Int(rt::multiply(a, b)?)),
+            Op::Div => |a, b| Ok(Value::Int(rt::divide(a, b)?)),
+            Op::Mod => |a, b| Ok(Value::Int(rt::modulo(a, b)?)),
+            Op::Power => |a, b| Ok(Value::Int(rt::power(a, b)?)),
+            Op::Range => sets::range,
+            _ => return Err(Declined),
+        };
+        apply(self.integer(a)?, self.integer(b)?)
+    }
+
+    /// Evaluates `SelectSeq(sequence, test)`.
+    fn select(&mut self, sequence: &'e Expr, test: &'e Expr) -> Outcome<Value> {
+        let (parameters, body) = match &test.kind {
+            ExprKind::Lambda(parameters, body) => (parameters, &**body),
+            ExprKind::OperatorRef(id) => {
+                let operator = &self.model().operators[id.index()];
+                (&operator.parameters, &operator.body)
+            }
+            _ => return Err(Declined),
+        };
+        let [parameter] = parameters[..] else { return Err(Declined) };
+        let mut kept = Seq::new();
+        for item in self.sequence(sequence)?.iter() {
+            let is_kept = self.with_arguments(&[], &[], |this| {
+                this.names.push((parameter, Meaning::Value(item.clone())));
+                this.truth(body)
+            })?;
+            if is_kept {
+                kept.push(item.clone());
+            }
+        }
+        Ok(Value::Seq(kept))
+    }
+}
+
+/// Evaluates `first @@ second`. If one operand is small, the other one is neither copied nor converted.
+fn merge(first: Value, second: Value) -> Outcome<Value> {
+    let (first, second) = match (first, second) {
+        (first, Value::Seq(mut items)) if length(&first) <= items.len() => {
+            let first = function(first)?;
+            let fits = first.keys().all(|key| matches!(key, Value::Int(1..)))
+                && first.keys().last().is_none_or(|last| last <= Value::Int(items.len() as i64 + 1));
+            if fits {
+                for (key, value) in first.iter() {
+                    match key {
+                        Value::Int(at) if at as usize <= items.len() => *items.at_mut(at)? = value.clone(),
+                        _ => items.push(value.clone()),
+                    }
+                }
+                return Ok(Value::Seq(items));
+            }
+            (first, function(Value::Seq(items))?)
+        }
+        (Value::Seq(mut items), Value::Function(second)) if second.len() == 1 => {
+            if let Some(value) = second.get(&Value::Int(items.len() as i64 + 1)) {
+                items.push(value.clone());
+                return Ok(Value::Seq(items));
+            }
+            (function(Value::Seq(items))?, second)
+        }
+        (first, second) => (function(first)?, function(second)?),
+    };
+    Ok(Value::function(first.merge(second)))
+}
+
+fn length(function: &Value) -> usize {
+    match function {
+        Value::Seq(items) => items.len(),
+        Value::Function(function) => function.len(),
+        _ => 0,
+    }
+}
+
+fn function(value: Value) -> Outcome<Function<Value, Value>> {
+    match value {
+        Value::Function(function) => Ok(function),
+        Value::Seq(items) => Ok((1..).map(Value::Int).zip(items.iter().cloned()).collect()),
+        _ => Err(Declined),
+    }
+}

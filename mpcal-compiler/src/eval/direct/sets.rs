@@ -1,0 +1,200 @@
+//! The shortcut's sets: membership tests and ranges that build no set, and products that are small enough to build.
+
+use std::cmp::Ordering;
+
+use mpcal_values::operators as rt;
+use mpcal_values::{Set, Value};
+
+use super::{Declined, Direct, Outcome};
+use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
+use crate::ir::resolved::{Expr, ExprKind};
+
+/// The largest range, product or power set that the shortcut builds. `mpcal-eval` keeps larger ones symbolic.
+const MAX_BUILT: usize = 1 << 12;
+
+/// The elements of a finite set, in ascending order.
+#[derive(Clone)]
+pub(in crate::eval) enum Elements {
+    /// The first of some consecutive integers, and their number.
+    Range(i64, usize),
+    Set(Set<Value>),
+}
+
+impl Elements {
+    pub(super) fn len(&self) -> usize {
+        match self {
+            Self::Range(_, len) => *len,
+            Self::Set(set) => set.len(),
+        }
+    }
+
+    /// Calls `visit` for each element, until it returns `true`.
+    pub(super) fn any(&self, mut visit: impl FnMut(Value) -> Outcome<bool>) -> Outcome<bool> {
+        let mut decide = |element| Some(visit(element)).filter(|outcome| !matches!(outcome, Ok(false)));
+        let decision = match self {
+            Self::Range(first, len) => (0..*len).find_map(|at| decide(Value::Int(first + at as i64))),
+            Self::Set(set) => set.iter().cloned().find_map(decide),
+        };
+        decision.unwrap_or(Ok(false))
+    }
+}
+
+/// Returns the number of integers in `first..last`, provided that generated code could enumerate them.
+fn range_len(first: i64, last: i64) -> Outcome<usize> {
+    let len = (i128::from(last) - i128::from(first) + 1).max(0);
+    (len <= 1 << 24).then_some(len as usize).ok_or(Declined)
+}
+
+pub(super) fn range(first: i64, last: i64) -> Outcome<Value> {
+    (range_len(first, last)? <= MAX_BUILT).then(|| Value::Set((first..=last).map(Value::Int).collect())).ok_or(Declined)
+}
+
+pub(super) fn power_set(set: &Set<Value>) -> Outcome<Value> {
+    if set.len() > MAX_BUILT.ilog2() as usize {
+        return Err(Declined);
+    }
+    Ok(Value::Set(rt::power_set(set)?.iter().cloned().map(Value::Set).collect()))
+}
+
+/// Returns the union of two sets. It shares the storage of the larger one, and copies only the chunks that change.
+pub(super) fn union(a: Set<Value>, b: Set<Value>) -> Set<Value> {
+    let (small, large) = if a.len() < b.len() { (a, b) } else { (b, a) };
+    if small.len() <= large.len() / 16 {
+        return large.union(&small);
+    }
+    // Two versions of one set hold the same elements at the same addresses, which saves most comparisons.
+    let order = |a: &Value, b: &Value| {
+        let is_same = std::ptr::eq(a, b) || a.address().is_some_and(|own| Some(own) == b.address());
+        if is_same {
+            Ordering::Equal
+        } else {
+            a.cmp(b)
+        }
+    };
+    let (mut both, mut others) = (large.clone(), large.iter().peekable());
+    for element in small.iter() {
+        loop {
+            let found = others.peek().map_or(Ordering::Greater, |other| order(other, element));
+            if found == Ordering::Greater {
+                both.insert(element.clone());
+            } else {
+                others.next();
+            }
+            if found != Ordering::Less {
+                break;
+            }
+        }
+    }
+    both
+}
+
+/// Returns the set of `build(choice)` for each choice of one element from each factor.
+fn combinations(factors: &[Set<Value>], build: &dyn Fn(Vec<Value>) -> Value) -> Outcome<Value> {
+    let mut choices: Vec<Vec<Value>> = vec![Vec::new()];
+    for factor in factors {
+        if choices.len().saturating_mul(factor.len()) > MAX_BUILT {
+            return Err(Declined);
+        }
+        let extended = |choice: &Vec<Value>, element: &Value| [&choice[..], std::slice::from_ref(element)].concat();
+        choices =
+            choices.iter().flat_map(|choice| factor.iter().map(move |element| extended(choice, element))).collect();
+    }
+    Ok(Value::Set(choices.into_iter().map(build).collect()))
+}
+
+impl<'e> Direct<'e> {
+    pub(in crate::eval) fn elements(&mut self, set: &'e Expr) -> Outcome<Elements> {
+        match &set.kind {
+            ExprKind::Builtin(op, bounds) if op.id == Op::Range => {
+                let (first, last) = (self.integer(&bounds[0])?, self.integer(&bounds[1])?);
+                Ok(Elements::Range(first, range_len(first, last)?))
+            }
+            _ => self.set(set).map(Elements::Set),
+        }
+    }
+
+    pub(super) fn product(&mut self, factors: &'e [Expr]) -> Outcome<Value> {
+        let factors = factors.iter().map(|factor| self.set(factor)).collect::<Outcome<Vec<_>>>()?;
+        combinations(&factors, &|items| Value::Seq(items.into_iter().collect()))
+    }
+
+    pub(super) fn record_set(&mut self, fields: &'e [(Symbol, Expr)]) -> Outcome<Value> {
+        let factors = fields.iter().map(|(_, factor)| self.set(factor)).collect::<Outcome<Vec<_>>>()?;
+        combinations(&factors, &|items| Value::function(fields.iter().map(|own| own.0.value()).zip(items).collect()))
+    }
+
+    pub(super) fn function_set(&mut self, from: &'e Expr, to: &'e Expr) -> Outcome<Value> {
+        let (keys, values) = (self.set(from)?, self.set(to)?);
+        combinations(&vec![values; keys.len()], &|items| Value::function(keys.iter().cloned().zip(items).collect()))
+    }
+
+    /// Evaluates `element \in set`.
+    pub(in crate::eval) fn contains(&mut self, set: &'e Expr, element: &Value) -> Outcome<bool> {
+        match (&set.kind, element) {
+            (ExprKind::Builtin(op, operands), _) => match (op.id, &operands[..], element) {
+                (Op::Nat, _, Value::Int(number)) => Ok(*number >= 0),
+                (Op::Int, _, Value::Int(_)) | (Op::String, _, Value::Str(_)) => Ok(true),
+                (Op::Range, [first, last], Value::Int(number)) => {
+                    Ok((self.integer(first)?..=self.integer(last)?).contains(number))
+                }
+                (Op::Domain, [function], _) => Ok(rt::in_domain(element, &self.value(function)?)?),
+                (Op::Union, [a, b], _) => Ok(self.contains(a, element)? || self.contains(b, element)?),
+                (Op::Intersection, [a, b], _) => Ok(self.contains(a, element)? && self.contains(b, element)?),
+                (Op::Difference, [a, b], _) => Ok(self.contains(a, element)? && !self.contains(b, element)?),
+                (Op::PowerSet, [base], Value::Set(subset)) => self.contains_all(base, &mut subset.iter()),
+                (Op::Seq, [base], Value::Seq(items)) => self.contains_all(base, &mut items.iter()),
+                _ => Ok(rt::member(element, &self.set(set)?)?),
+            },
+            (ExprKind::RecordSet(fields), Value::Function(record)) if record.len() == fields.len() => {
+                for (name, factor) in fields {
+                    if !self.contains(factor, record.get(&name.value()).ok_or(Declined)?)? {
+                        return Ok(false);
+                    }
+                }
+                Ok(true)
+            }
+            (ExprKind::FunctionSet(from, to), Value::Seq(items)) => match self.elements(from)? {
+                Elements::Range(1, len) => Ok(len == items.len() && self.contains_all(to, &mut items.iter())?),
+                _ => Ok(self.set(from)? == rt::value_domain(element)? && self.contains_all(to, &mut items.iter())?),
+            },
+            (ExprKind::FunctionSet(from, to), Value::Function(function)) => {
+                Ok(self.set(from)? == rt::domain(function) && self.contains_all(to, &mut function.values())?)
+            }
+            (ExprKind::Call(id, arguments), _) => {
+                let operator = &self.model().operators[id.index()];
+                let is_constant = self.program.code().constant_operators.0[id.index()].is_some();
+                match is_constant.then(|| self.set(set)) {
+                    Some(Ok(elements)) => Ok(rt::member(element, &elements)?),
+                    _ => self
+                        .with_arguments(&operator.parameters, arguments, |this| this.contains(&operator.body, element)),
+                }
+            }
+            _ => Ok(rt::member(element, &self.set(set)?)?),
+        }
+    }
+
+    /// Returns `true` if `set` contains each of the `elements`.
+    pub(super) fn contains_all(&mut self, set: &'e Expr, elements: &mut dyn Iterator<Item = &Value>) -> Outcome<bool> {
+        let is_symbolic = match &set.kind {
+            ExprKind::Builtin(op, _) => matches!(op.id, Op::Range | Op::PowerSet),
+            kind => matches!(kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..)),
+        };
+        let function = match &set.kind {
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => Some(self.value(&operands[0])?),
+            _ => None,
+        };
+        let built = if is_symbolic || function.is_some() { None } else { self.set(set).ok() };
+        for element in elements {
+            let is_member = match (&built, &function) {
+                (Some(built), _) => rt::member(element, built)?,
+                (None, Some(function)) => rt::in_domain(element, function)?,
+                (None, None) => self.contains(set, element)?,
+            };
+            if !is_member {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
