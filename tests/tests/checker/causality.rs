@@ -1,0 +1,257 @@
+//! Tests of the means by which trace validation answers quickly: recorded causality, the replay of a process in
+//! isolation, the shortcut for expressions, and the explanation of a mismatch.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs;
+use std::process::Command;
+
+use mpcal_check::trace::{validate_run, Recording, StepId, Validation, ValidationOptions, Verdict};
+use mpcal_check::Interpreted;
+use mpcal_compiler::eval::{Program, Transition};
+use mpcal_compiler::{Compilation, Options, Source};
+use mpcal_runtime::value::steps::{Cause, Merge, MessageId, ReplicaVersion, HEAD_4};
+use mpcal_runtime::value::{Seq, Value};
+use mpcal_tests::programs::{base_port, command};
+use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
+use mpcal_tests::{files, fixtures, text};
+
+/// Validates `records` against a model with this `block`, which starts on line 4. A search may visit `most` states.
+fn validate(block: &str, records: &[Record], open: &[String], most: usize) -> Validation {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let path = directory.path().join("1.steps");
+    write(&path, records);
+    let recording = Recording::read(&[(String::new(), fs::read(path).expect("the log can be read"))]).unwrap();
+    let model = format!("---- MODULE m ----\nEXTENDS Integers, Sequences\n(* --mpcal m {{\n{block}\n}} *)\n====\n");
+    let configuration = Source::new("m.cfg", "SPECIFICATION Spec CONSTANTS defaultInitValue = defaultInitValue");
+    let options = Options { configuration: Some(configuration), ..Options::default() };
+    mpcal_compiler::with_stack(|| {
+        let model = Interpreted::new(&Compilation::new(Source::new("m.tla", &model), &|_| None, options)).unwrap();
+        validate_run(&model, &recording, &ValidationOptions { open, most, behaviour: true }, &mut |_| {}).unwrap()
+    })
+}
+
+/// Returns a step with the label `go`, whose accesses have no index.
+fn step(archetype: &'static str, id: i64, accesses: &[(&'static str, bool, i64)]) -> StepSpec {
+    let access = |&(name, is_write, value): &(_, _, i64)| (name, is_write, Value::Seq(Seq::new()), Value::Int(value));
+    (archetype, id, "go", accesses.iter().map(access).collect())
+}
+
+fn steps_of(records: &mut [Record]) -> impl Iterator<Item = &mut LoggedStep> {
+    records.iter_mut().filter_map(|record| if let Record::Step(step) = record { Some(step) } else { None })
+}
+
+fn is_valid(validation: &Validation) -> bool {
+    matches!(validation.verdict, Verdict::Explained { undone: 0, .. })
+}
+
+/// The clients of this chain replication service restarted and lost a local variable, which the model does not allow.
+#[test]
+fn a_mismatch_in_stored_logs_of_version_4_is_found() {
+    let logs = files(&fixtures("traces").join("steps"), "steps");
+    assert!(logs.len() == 8 && logs.iter().all(|log| fs::read(log).unwrap().starts_with(HEAD_4)));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args("trace check --max-states 2000 --config trace.cfg --open wishes chain.tla steps".split(' '));
+    let printed = text(&command.current_dir(fixtures("traces")).output().expect("the command runs"));
+    let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with("trace validation failed")).collect();
+    assert!(lines.len() > 2 && lines[2].contains("of Client(11), send: chain.tla:"), "{printed}");
+    assert!(lines[2].ends_with("the model has no step that resets `chain`"), "{printed}");
+}
+
+#[test]
+fn a_mismatch_names_the_read_or_guard_and_its_line() {
+    let block = "mapping macro Link { read {
+          await $variable # <<>>; with (m = Head($variable)) { $variable := Tail($variable); yield m; }; } write { yield Append($variable, $value); } }
+        archetype A(ref net, ref x) variables n = 0; { go: while (TRUE) {
+          either { await n > 7; n := 0; }
+          or { await n < 2; n := n + 1; net := n; }
+          or { with (m = net) { skip; }; }
+          or { await x > 0; x := 0; }; }; }
+        variables net = <<>>, x = 0;
+        process (a = 1) == instance A(ref net, ref x) mapping net via Link;";
+    let (send, receive) = (|n| step("A", 1, &[("net", true, n)]), |n| step("A", 1, &[("net", false, n)]));
+    let reset = step("A", 1, &[("x", false, 3), ("x", true, 0)]);
+    for (steps, expected) in [
+        (vec![send(1), send(2), send(3)], "m.tla:8: the guard `n < 2` is false"),
+        (vec![send(1), receive(2)], "m.tla:9: a read of net = 2 was recorded, but the mapping macro Link yields 1"),
+        (
+            vec![receive(1)],
+            "m.tla:9: a read of net = 1 was recorded, but the mapping macro Link blocks, because the guard \
+             `$variable # <<>>` at m.tla:5 is false",
+        ),
+        (vec![reset.clone()], "m.tla:10: a read of x = 3 was recorded, where 0 is read in the model"),
+    ] {
+        match validate(block, &log_of(&steps), &[], 1_000).verdict {
+            Verdict::Unexplained(divergence) => assert_eq!(divergence.next[0].why, expected),
+            other => panic!("{expected}: {other:?}"),
+        }
+    }
+    assert!(is_valid(&validate(block, &log_of(&[reset]), &["x".to_owned()], 1_000)));
+}
+
+/// Both ends of a connection give a message the same identity. A buffered log is complete if its process stops cleanly.
+#[test]
+fn each_received_message_has_the_id_of_a_sent_one() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let mut run = command("dqueue", &format!("--consumers 3 --items 60 --base-port {}", base_port()));
+    let output = run.env("MPCAL_STEP_LOG", directory.path()).env("MPCAL_STEP_LOG_BUFFERED", "1").output();
+    assert!(output.expect("the example runs").status.success());
+    let (mut sent, mut received) = (HashMap::new(), HashMap::new());
+    for record in files(directory.path(), "steps").iter().flat_map(|log| read(log)) {
+        let Record::Step(LoggedStep { accesses, causes, .. }) = record else { continue };
+        for cause in causes {
+            let (all, at, id) = match cause {
+                Cause::Sent(at, id) => (&mut sent, at, id),
+                Cause::Received(at, id) => (&mut received, at, id),
+                other => panic!("unexpected cause {other:?}"),
+            };
+            assert_eq!(all.insert(id, accesses[at as usize].value.clone()), None);
+        }
+    }
+    assert_eq!((sent.len(), &sent), (2 * 63, &received));
+}
+
+/// A link with one queue for all senders, inside a record.
+const LOSSY: &str = "mapping macro Link {
+      read { await $variable.queue # <<>>; with (m = Head($variable.queue)) { $variable.queue := Tail($variable.queue); yield m; }; }
+      write { either { yield [$variable EXCEPT !.lost = @ + 1]; } or { yield [$variable EXCEPT !.queue = Append(@, $value)]; }; } }
+    archetype Sender(ref net) { go: while (TRUE) { with (n \\in 1..2) { net := n; }; }; }
+    archetype Receiver(ref net) { go: while (TRUE) { with (m = net) { skip; }; }; }
+    variables net = [queue |-> <<>>, lost |-> 0];
+    process (sender \\in 1..3) == instance Sender(ref net) mapping net via Link;
+    process (receiver = 0) == instance Receiver(ref net) mapping net via Link;";
+
+/// Three senders send equal messages, which are lost and overtake each other, and the receiver's clock is far behind.
+#[test]
+fn message_ids_spare_the_search_all_backtracking() {
+    let (mut random, mut steps, mut ids, mut pairs) = (fastrand::Rng::with_seed(1), Vec::new(), Vec::new(), Vec::new());
+    let (mut queues, mut counts) = ([const { Vec::new() }; 4], [0; 4]);
+    while steps.len() < 300 {
+        let sender = random.usize(1..=3);
+        if random.bool() {
+            let (value, id) = (random.i64(1..=2), MessageId { stream: sender as u32, number: counts[sender] });
+            steps.push(step("Sender", sender as i64, &[("net", true, value)]));
+            ids.push(Cause::Sent(0, id));
+            queues[sender].extend((random.u8(..4) > 0).then_some((value, id)));
+            counts[sender] += 1;
+        } else if !queues[sender].is_empty() {
+            let (value, id): (i64, MessageId) = queues[sender].remove(0);
+            steps.push(step("Receiver", 0, &[("net", false, value)]));
+            ids.push(Cause::Received(0, id));
+            pairs.push(id.number as usize);
+        }
+    }
+    let mut records = log_of(&steps);
+    for (step, id) in steps_of(&mut records).zip(ids) {
+        step.time -= if &*step.process.0 == "Receiver" { 10_000 } else { 0 };
+        step.causes.push(id);
+    }
+    let validation = validate(LOSSY, &records, &[], 301);
+    assert!(matches!(validation.verdict, Verdict::Explained { others: 0, .. }), "{:?}", validation.verdict);
+    let sends = validation.messages.iter().map(|(StepId { step, .. }, _)| *step);
+    assert_eq!((sends.collect::<Vec<_>>(), validation.origins.iter().flatten().count()), (pairs, 300));
+}
+
+#[test]
+fn wrong_message_ids_change_no_verdict() {
+    let steps = |last| {
+        let sends = [1, 2, 1].map(|value| step("Sender", 1, &[("net", true, value)]));
+        let mut records =
+            log_of(&[&sends[..], &[2, last].map(|value| step("Receiver", 0, &[("net", false, value)]))].concat());
+        // Both reads claim to have taken the first message.
+        for (number, step) in (0..).zip(steps_of(&mut records)) {
+            let id = |number| MessageId { stream: 0, number };
+            step.causes.push(if number < 3 { Cause::Sent(0, id(number)) } else { Cause::Received(0, id(0)) });
+        }
+        records
+    };
+    assert!(is_valid(&validate(LOSSY, &steps(1), &[], 10_000)));
+    assert!(!is_valid(&validate(LOSSY, &steps(3), &[], 400)));
+}
+
+/// The model's gossip process chooses both replicas, and any past state of the peer.
+#[test]
+fn recorded_merges_guide_the_users_gossip_process() {
+    let block = "mapping macro Counter {
+          read { with (now = $variable[Len($variable)]) { yield now[1] + now[2]; }; }
+          write { with (now = $variable[Len($variable)]) {
+            yield Append($variable, [now EXCEPT ![self] = @ + $value - now[1] - now[2]]); }; } }
+        archetype A(ref count[_]) { go: while (TRUE) { count[self] := count[self] + 1; }; }
+        variables count = [n \\in 1..2 |-> <<<<0, 0>>>>];
+        process (a \\in 1..2) == instance A(ref count[_]) mapping count[_] via Counter;
+        process (gossip = 0) { merge: while (TRUE) {
+          with (to \\in 1..2; from \\in 1..2; at \\in 1..Len(count[from]); ours = count[to][Len(count[to])]) {
+            count[to] := Append(count[to], [n \\in 1..2 |-> IF ours[n] > count[from][at][n] THEN ours[n] ELSE count[from][at][n]]);
+          }; }; }";
+    let (mut random, mut histories, mut records) =
+        (fastrand::Rng::with_seed(1), [vec![[0_i64, 0]], vec![[0, 0]]], Vec::new());
+    let version =
+        |replica: usize, version: usize| ReplicaVersion { incarnation: replica as u32, version: version as u64 };
+    for time in 0..400 {
+        let own = random.usize(..2);
+        let (len, mut state) = (histories[own].len(), *histories[own].last().unwrap());
+        if time < 2 || time == 399 || random.bool() {
+            let (id, sum): (i64, i64) = (own as i64 + 1, state[0] + state[1]);
+            let access = |is_write, value| ("count", is_write, Value::Int(id), Value::Int(value));
+            let mut new = log_of(&[("A", id, "go", vec![access(false, sum), access(true, sum + 1)])]);
+            for step in steps_of(&mut new) {
+                (step.time, step.causes) =
+                    (time, [0, 1].map(|access| Cause::Replica(access, version(own, len))).into());
+            }
+            records.extend(new);
+            state[own] += 1;
+        } else {
+            let at = histories[1 - own].len().saturating_sub(random.usize(..5)).max(1);
+            let merged = [0_usize, 1].map(|n| state[n].max(histories[1 - own][at - 1][n]));
+            if std::mem::replace(&mut state, merged) == merged {
+                continue;
+            }
+            records.push(Record::Merge(Merge { after: time, from: version(1 - own, at), to: version(own, len + 1) }));
+        }
+        histories[own].push(state);
+    }
+    let step_count = steps_of(&mut records).count();
+    assert!(is_valid(&validate(block, &records, &[], step_count + 1)));
+    // No merge can supply more increments than there were.
+    let last = steps_of(&mut records).last().unwrap();
+    (last.accesses[0].value, last.accesses[1].value) = (Some(Value::Int(1_000)), Some(Value::Int(1_001)));
+    assert!(!is_valid(&validate(block, &records, &[], 300)));
+}
+
+/// Trace validation evaluates most expressions without `mpcal-eval`. Both must find the same steps.
+#[test]
+fn the_shortcut_agrees_with_the_evaluator() {
+    let (mut random, mut compared) = (fastrand::Rng::with_seed(1), 0);
+    for path in files(&fixtures("models"), "tla") {
+        let model = fs::read_to_string(&path).unwrap();
+        // Only trace validation leaves the budgets of standard macros unspent.
+        if path.to_string_lossy().ends_with("_twin.tla") || model.contains("import ") {
+            continue;
+        }
+        let configuration = fs::read_to_string(path.with_extension("cfg")).unwrap_or("SPECIFICATION Spec".to_owned());
+        let options = Options { configuration: Some(Source::new("m.cfg", &configuration)), ..Options::default() };
+        mpcal_compiler::with_stack(|| {
+            let compilation = Compilation::new(Source::new("m.tla", &model), &|_| None, options);
+            let Ok(program) = Program::of(&compilation) else { return };
+            let mut state = program.initial().unwrap().remove(0);
+            for _ in 0..40 {
+                let n = random.usize(..state.processes.len());
+                let expected = program.run(&state.globals, &state.processes[n]);
+                let (mut found, is_all) = program.successful_transitions(&state.globals, &state.processes[n], 200);
+                if expected.fault.is_some() || !is_all {
+                    return;
+                }
+                let set = |all: &[Transition]| -> BTreeSet<_> {
+                    all.iter().map(|own| (own.globals.clone(), own.process.clone())).collect()
+                };
+                assert_eq!(set(&found), set(&expected.ways), "{}: {state:?}", path.display());
+                if !found.is_empty() {
+                    let Transition { globals, process } = found.swap_remove(random.usize(..found.len()));
+                    globals.into_iter().for_each(|(at, value)| state.globals[usize::from(at)] = value);
+                    state.processes[n] = process;
+                    compared += 1;
+                }
+            }
+        });
+    }
+    assert!(compared > 200, "only {compared} steps were compared");
+}
