@@ -22,6 +22,7 @@ mod pictures;
 mod repository;
 mod test;
 mod tools;
+mod trace_speed;
 
 use std::process::ExitCode;
 
@@ -99,6 +100,11 @@ enum Task {
     /// Needs Java. If PGO_CHECKOUT names a checkout of PGo, four of its models are measured as well. The first run
     /// spends several minutes compiling.
     CompareTlc(compare_tlc::Arguments),
+    /// Record a run of each example, validate its step logs, and print the steps per second
+    ///
+    /// `--scale 1,10,100` shows how the time grows, and `--overhead 5` measures the cost of recording. The logs stay in
+    /// target/trace-speed.
+    TraceSpeed(trace_speed::Arguments),
     /// Check that every public item of commit b166118 is unchanged, as the step `compat` of `ci` does
     Api {
         /// Print the public items instead: those of the working tree, or of a commit
@@ -152,6 +158,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Fuzz(fuzz) => fuzz.run(),
         Task::Mutants(mutants) => mutants.run(),
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
+        Task::TraceSpeed(arguments) => trace_speed::measure(&arguments),
         Task::Api { print: None } => compat::check_api(repository::cargo("")),
         Task::Api { print: Some(commit) } => compat::print_api(commit.as_deref()),
         Task::Semver => compat::semver(),
