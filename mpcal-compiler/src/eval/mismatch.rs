@@ -131,7 +131,7 @@ impl Program {
             let mismatch = matcher.into_mismatch().map(|mismatch| mismatch.describe(Some(sources)));
             return mismatch.or_else(|| Some("the process has terminated in the model".to_owned()));
         };
-        let mut reasons = Vec::new();
+        let (definition, mut reasons) = (mapping.map(|id| &self.model.mapping_macros[id.index()]), Vec::new());
         if !in_macro.results.is_empty() {
             let listed: Vec<_> = in_macro.results.iter().take(MAX_RESULTS).map(Value::to_string).collect();
             let more = if in_macro.results.len() > MAX_RESULTS { " or other values" } else { "" };
@@ -140,13 +140,15 @@ impl Program {
         reasons.extend(in_macro.guard.map(|guard| {
             let (text, at) = (quote(sources, guard.span()), place(sources, guard.span()));
             match guard {
+                // The text of a standard macro is not among the sources.
+                _ if definition.is_some_and(|own| own.standard.is_some()) => "blocks in this state".to_owned(),
                 Guard::Await(_) => format!("blocks, because the guard {text} at {at} is false"),
                 Guard::With(_) => format!("blocks, because the set {text} at {at} has no matching element"),
             }
         }));
         reasons.extend(in_macro.error.map(|error| format!("fails: {error}")));
-        let subject = match mapping {
-            Some(id) => format!("the mapping macro {}", self.model.mapping_macros[id.index()].name),
+        let subject = match definition {
+            Some(own) => format!("the mapping macro {}", own.name),
             None => "the model".to_owned(),
         };
         let reason = if reasons.is_empty() { "yields no value".to_owned() } else { reasons.join(", or ") };

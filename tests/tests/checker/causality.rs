@@ -11,8 +11,10 @@ use mpcal_compiler::eval::{Program, Transition};
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::value::steps::{Cause, Merge, MessageId, ReplicaVersion, HEAD_4};
 use mpcal_runtime::value::{Seq, Value};
+use mpcal_tests::expressions::{expression, NAMES};
 use mpcal_tests::programs::{base_port, command};
 use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
+use mpcal_tests::tier::scale;
 use mpcal_tests::{files, fixtures, text};
 
 /// Validates `records` against a model with this `block`, which starts on line 4. A search may visit `most` states.
@@ -254,4 +256,31 @@ fn the_shortcut_agrees_with_the_evaluator() {
         });
     }
     assert!(compared > 200, "only {compared} steps were compared");
+}
+
+/// An expression that fails must fail in trace validation too, or a log could match a step that the model cannot take.
+#[test]
+fn the_shortcut_agrees_on_random_expressions() {
+    let texts: Vec<_> = (1..=scale(150, 2_000)).map(expression).collect();
+    let process = |(n, text): (usize, &String)| format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n");
+    let (mut value_count, mut error_count) = (0, 0);
+    for batch in texts.chunks(50) {
+        let block: String = batch.iter().enumerate().map(process).collect();
+        let modules = "Integers, Sequences, FiniteSets, Bags, TLC";
+        let model = format!(
+            "---- MODULE m ----\nEXTENDS {modules}\n{NAMES}(* --mpcal m {{ variables result = 0;\n{block}}} *)\n===="
+        );
+        let options = Options { configuration: Some(Source::new("m.cfg", "SPECIFICATION Spec")), ..Options::default() };
+        mpcal_compiler::with_stack(|| {
+            let program = Program::of(&Compilation::new(Source::new("m.tla", &model), &|_| None, options)).unwrap();
+            let state = program.initial().unwrap().remove(0);
+            for (process, text) in state.processes.iter().zip(batch) {
+                let result = |all: Vec<Transition>| all.into_iter().next().map(|own| own.globals);
+                let expected = result(program.run(&state.globals, process).ways);
+                assert_eq!(result(program.successful_transitions(&state.globals, process, 9).0), expected, "{text}");
+                *(if expected.is_some() { &mut value_count } else { &mut error_count }) += 1;
+            }
+        });
+    }
+    assert!(value_count > texts.len() / 2, "{value_count} values and {error_count} errors");
 }
