@@ -83,7 +83,9 @@ impl<'s> Compiler<'s> {
         let (spec, mut locals, mut visited) = (self.spec, HashMap::default(), HashSet::default());
         let mut pending: Vec<(&Term, Context)> = vec![(term, None)];
         while let Some((term, mut context)) = pending.pop() {
-            if !visited.insert(address(term)) || self.machine.run.is_in_library(term.location) {
+            // A definition that is used both below an implication and outside any is visited for each.
+            let is_new = visited.insert((address(term), context.is_some()));
+            if !is_new || self.machine.run.is_in_library(term.location) {
                 continue;
             }
             let parts: Vec<&Term> = match &term.kind {

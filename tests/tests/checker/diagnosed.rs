@@ -172,6 +172,18 @@ fn findings_are_the_same_for_every_exhaustive_search() {
 }
 
 #[test]
+fn an_implication_is_reported_if_any_use_of_it_is_reached() {
+    let module = Module::new(
+        r"VARIABLE x
+Next == x' = 1 - x
+Init == x = 0
+Shared == x = 2 => x < 0
+Inv == (x = 3 => Shared) /\ Shared",
+    );
+    assert_eq!(module.findings(PLAIN_CONFIGURATION, ""), ["implication Inv x = 2", "implication Inv x = 3"]);
+}
+
+#[test]
 fn symmetry_hides_no_branch_and_no_antecedent() {
     let module = Module::new(
         r#"CONSTANT P
