@@ -9,7 +9,8 @@ import { highlight } from './highlight';
 
 export interface Marker {
     span: Span;
-    kind: 'taken' | 'culprit';
+    /** A branch is `entered` if it has further branches, of which the step took only some. */
+    kind: 'taken' | 'entered' | 'culprit';
     note?: string;
 }
 
@@ -19,7 +20,15 @@ export type Range = [first: number, last: number];
 const UNFOLD_LINES = 25;
 const MAX_RANGE_LINES = 120;
 
-export function Excerpt({ sources, source, ranges, markers }: { sources: Sources; source: number; ranges: Range[]; markers: Marker[] }) {
+interface Props {
+    sources: Sources;
+    source: number;
+    heading?: string;
+    ranges: Range[];
+    markers: Marker[];
+}
+
+export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     const [unfolded, setUnfolded] = useState<Range[]>([]);
     const lines = sources.lines(source);
     const shown = new Set<number>();
@@ -38,13 +47,13 @@ export function Excerpt({ sources, source, ranges, markers }: { sources: Sources
 
     const row = (line: number, position: number) => {
         const covering = markers.filter(({ span }) => span[0] === source && span[1] <= line && line <= span[3]);
-        const kind = covering.some((marker) => marker.kind === 'culprit') ? 'culprit' : covering.length > 0 ? 'taken' : '';
+        const kind = ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
         const notes = new Set(covering.flatMap(({ span, note }) => (note && span[1] === line ? [note] : [])));
         const skipped = line - (numbers[position - 1] ?? line - 1) - 1;
         return (
             <>
                 {skipped > 0 && <div class="fold">{unfold([line - skipped, line], `⋯ ${skipped} ${skipped === 1 ? 'line' : 'lines'}`)}</div>}
-                <div class={`code ${kind}`} data-depth={Math.min(covering.length, 3)}>
+                <div class={`code ${kind}`}>
                     <span class="number">{line}</span>
                     <code>
                         {highlight(text(line).slice(indentation))}
@@ -63,7 +72,7 @@ export function Excerpt({ sources, source, ranges, markers }: { sources: Sources
         <figure class="excerpt">
             <figcaption>
                 <span>
-                    {sources.name(source)}:{top}
+                    <b>{heading}</b> {sources.name(source)}:{top}
                 </span>
                 {top > 1 && unfold([top - UNFOLD_LINES, top], 'more above')}
                 {bottom < lines.length && unfold([bottom, bottom + UNFOLD_LINES], 'more below')}

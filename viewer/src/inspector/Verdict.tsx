@@ -28,9 +28,9 @@ export function Verdict({ run }: { run: Run }) {
                 {definition && <Excerpt sources={sources} source={definition[0]} ranges={[[first, definition[3]]]} markers={markers} />}
                 {explanation.length > 0 && (
                     <ol class="conjuncts" aria-label="From the invariant to its false part">
-                        {explanation.map(({ text, bindings = [] }) => (
+                        {explanation.map(({ text, holds, bindings = [] }) => (
                             <li>
-                                <code>{highlight(text)}</code>
+                                <code>{highlight(text)}</code> <span class="truth">is {holds ? 'TRUE' : 'FALSE'}</span>
                                 <ul class="tree">
                                     {bindings.map(([name, value]) => (
                                         <Tree name={`${name} =`} value={value} />

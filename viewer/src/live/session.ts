@@ -72,7 +72,9 @@ export function useSession(run: Run, replace: (run: Run) => void): Session | und
         take: (choice) => void send({ op: 'take', choice }, live.revision),
         back,
         undo: () => {
-            if (run.steps.length > 0) back(run.steps.length - 2);
+            // A failed step has no state, so there is nothing to undo in it.
+            const stateCount = run.steps.filter(({ kind }) => kind !== 'failed').length;
+            if (stateCount > 0) back(stateCount - 2);
         },
         evaluate: (step, expression) => call<Evaluation>({ op: 'evaluate', step, expression }),
     };

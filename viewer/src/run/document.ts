@@ -93,7 +93,15 @@ export interface Outcome {
     /** The step whose state equals the last state: the later steps repeat forever. */
     cycle?: number;
     /** The path from an invariant to its false conjunct, outermost first. */
-    explanation?: { text: string; span?: number; bindings?: [name: string, value: Value][] }[];
+    explanation?: Formula[];
+}
+
+export interface Formula {
+    text: string;
+    span?: number;
+    /** `true` for a premise, such as the left side of a false implication. Every other formula is false. */
+    holds?: boolean;
+    bindings?: [name: string, value: Value][];
 }
 
 /** The state of `mpcal-build explore`. */

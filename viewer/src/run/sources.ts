@@ -39,6 +39,16 @@ export class Sources {
         return this.comments.get(id);
     }
 
+    /** Returns the first line and the heading, such as `macro Send`, of the definition that contains `span`. */
+    definition([source, line]: Span): { line: number; heading: string } | undefined {
+        const lines = this.lines(source);
+        for (let number = line; number > 0; number -= 1) {
+            const heading = /^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.exec(lines[number - 1] ?? '')?.[1];
+            if (heading) return { line: number, heading };
+        }
+        return undefined;
+    }
+
     private openingComment(id: number): string | undefined {
         const [source, line] = this.span(id) ?? [0, 0];
         const lines = this.lines(source);

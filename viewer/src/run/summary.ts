@@ -28,7 +28,10 @@ export function editText(run: Run, { variable, path, action, before, after }: Ed
     return old === undefined ? `${name} = ${current ?? ''}` : `${name}: ${old} → ${current ?? ''}`;
 }
 
-/** Sorts edits so that those that say most in the least space come first: scalars, then collections, then channels. */
+/**
+ * Sorts edits so that those that say most in the least space come first: scalars, then collections, then channels.
+ * A process's own variables come before global ones.
+ */
 export function byRelevance(run: Run, edits: Edit[]): Edit[] {
     const rank = ({ variable, path, action, after }: Edit) => {
         const name = run.variables[variable]?.name ?? '';
@@ -36,7 +39,8 @@ export function byRelevance(run: Run, edits: Edit[]): Edit[] {
         if (name === 'pc') return 4;
         if (action !== 'replace' || typeof after === 'object') return 3;
         if (typeof after === 'string') return 0;
-        return path.includes('.') ? 2 : 1;
+        if (path.includes('.')) return 2;
+        return run.variables[variable]?.lane === undefined ? 1.5 : 1;
     };
     return edits.toSorted((a, b) => rank(a) - rank(b));
 }
