@@ -50,11 +50,11 @@ describe('a safety violation in raftkv', () => {
         await rows().filter({ has: page.locator('[data-tag=crash]') }).click();
         await page.waitForURL(`**#step=${crash}`);
         assert.match((await section('Source').locator('.taken').allInnerTexts()).join(), /vote := Nobody/);
-        assert.match(await text(section('Changes')), /vote\[\d\] [1-3] → 0/);
-        const vote = section('State').locator('li.modified', { has: page.getByText('vote', { exact: true }) }).first();
+        assert.match(await text(section('Changes')), /vote [1-3] → 0/);
+        const vote = section('State').locator('li.replace', { has: page.getByText('vote', { exact: true }) });
         assert.equal(await text(vote.locator('ins')), '0');
         await screenshot('raftkv-crash');
-        await vote.getByRole('button').first().click();
+        await section('State').getByRole('button', { name: run.lanes[run.steps[crash - 1].lane].name }).click();
         assert.equal(await vote.locator('ins').count(), 0);
     });
 
@@ -85,13 +85,14 @@ describe('a safety violation in raftkv', () => {
         await page.locator('#step-3[aria-selected=true]').waitFor();
         await open(file, '#step=-7x&process=nobody');
         assert.equal(await selectedStep(), last);
+        assert.equal(await rows().count(), last);
     });
 
     test('filters by process and by variable, and searches', async () => {
         const page = await open(file);
         await page.getByText('Processes: all').click();
         await page.getByRole('checkbox', { name: run.lanes[1].name }).check();
-        assert.equal(await rows().count(), run.steps.filter(({ lane }) => lane === 1 || lane === undefined).length);
+        assert.equal(await rows().count(), run.steps.filter(({ lane }, step) => lane === 1 || step === 0 || step === run.outcome.step).length);
         assert.equal(await page.locator('.lane').count(), 1);
         await page.getByRole('button', { name: 'Clear filters' }).click();
 
@@ -100,11 +101,11 @@ describe('a safety violation in raftkv', () => {
         await page.waitForURL('**variable=vote');
         await page.reload();
         const changesVote = ({ changes = [] }) => changes.some(([variable]) => run.variables[variable].name === 'vote');
-        assert.equal(await rows().count(), run.steps.filter(changesVote).length + 1);
+        assert.equal(await rows().count(), run.steps.slice(0, -1).filter(changesVote).length + 2);
         assert.doesNotMatch(await text(section('State')), /term/);
 
         await page.keyboard.press('/');
-        await page.keyboard.type('CRASH vote');
+        await page.keyboard.type('CRASHES vote');
         await page.keyboard.press('Enter');
         assert.equal(await selectedStep(), crash);
         assert.equal(await text(page.getByRole('status', { name: 'Matches' })), '1 of 1 match');

@@ -1,6 +1,6 @@
 // The page that `mpcal-build verify --html` writes, shown in a panel beside the model.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import * as vscode from 'vscode';
@@ -21,6 +21,11 @@ export class RunPanel implements vscode.Disposable {
     show(model: vscode.Uri, file: string, hasFailed: boolean): void {
         try {
             if (!hasFailed && !this.panel) return;
+            // A check that ends before its search, as for a false assumption, writes no page.
+            if (!existsSync(file)) {
+                this.panel?.dispose();
+                return;
+            }
             const html = readFileSync(file, 'utf8');
             this.model = model;
             this.panel ??= this.create();

@@ -8,6 +8,11 @@ export interface Filter {
     variables: string[];
 }
 
+/** Returns those of `names` that the run has. An old link may have others. */
+function known(names: string[], items: { name: string }[]): Set<string> {
+    return new Set(names.filter((name) => items.some((item) => item.name === name)));
+}
+
 export class FilteredRun {
     /** The step in each row. */
     readonly rows: number[] = [];
@@ -21,15 +26,15 @@ export class FilteredRun {
         readonly run: Run,
         filter: Filter,
     ) {
-        const processes = new Set(filter.processes);
-        this.variableNames = new Set(filter.variables);
+        const processes = known(filter.processes, run.lanes);
+        this.variableNames = known(filter.variables, run.variables);
         this.columns = run.lanes.flatMap(({ name }, lane) => (processes.size === 0 || processes.has(name) ? [lane] : []));
         this.columnOfLane = new Map(this.columns.map((lane, column) => [lane, column]));
         this.rowOfStep = new Float64Array(run.steps.length);
         for (const [index, { lane, changes }] of run.steps.entries()) {
             const hasLane = lane === undefined || this.columnOfLane.has(lane);
             const hasVariable = this.variableNames.size === 0 || changes?.some(([variable]) => this.showsVariable(variable));
-            const isShown = index === 0 || (hasLane && hasVariable);
+            const isShown = index === 0 || (index === run.finalStep && run.hasFailed) || (hasLane && hasVariable);
             this.rowOfStep[index] = isShown ? this.rows.push(index) - 1 : this.rows.length - 0.5;
         }
     }
