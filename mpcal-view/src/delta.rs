@@ -80,9 +80,10 @@ impl Differ<'_> {
     fn sequences(&mut self, old: &Seq<Value>, new: &Seq<Value>) {
         let items = |from, to| new.part(from, to).iter().map(|item| Item::Element(Json(item.clone()))).collect();
         let prefix = old.common_prefix(new);
-        // A shift must keep several items, because a short function from `1..n` can look shifted by chance.
+        // A function from `1..n` can look shifted by chance, so a shift must keep and move several items.
+        let is_moved = prefix == 0 && (old.len() != new.len() || differs_in(old, new, 3));
         let is_shift = |count: &usize| old.part(*count, old.len()).common_prefix(new) == old.len() - count;
-        let mut shifts = (1..=MAX_SHIFT).take_while(|count| prefix == 0 && count + 3 <= old.len());
+        let mut shifts = (1..=MAX_SHIFT).take_while(|count| is_moved && count + 3 <= old.len());
         if let Some(count) = shifts.find(is_shift) {
             self.splice(0, count, Vec::new());
             return self.splice(old.len() - count, 0, items(old.len() - count, new.len()));
@@ -119,6 +120,11 @@ impl Differ<'_> {
         }
         self.splice(position, old.count(), Vec::new());
     }
+}
+
+/// Returns `true` if the sequences have different items at `count` or more of their common positions.
+pub(crate) fn differs_in(one: &Seq<Value>, other: &Seq<Value>, count: usize) -> bool {
+    one.iter().zip(other.iter()).filter(|(one, other)| one != other).take(count).count() == count
 }
 
 /// Returns the number of items with which both sequences end.

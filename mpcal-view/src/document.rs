@@ -80,6 +80,8 @@ pub struct Step {
     pub accesses: Vec<Access>,
     /// The elements that `with` statements chose. Choosing a message receives it, even if it stays in its set.
     pub chosen: Vec<Value>,
+    /// The steps whose messages this step is known to receive. They tell equal messages in a step log apart.
+    pub senders: Vec<usize>,
     /// The values of variables after the step. A variable that is not listed keeps its value.
     pub values: Vec<(VariableId, Value)>,
     /// `true` if the process crashes in this step, so that the messages that disappear are lost.
@@ -230,14 +232,15 @@ impl Outcome {
 pub struct Reason {
     text: String,
     span: SpanId,
+    holds: bool,
     bindings: Vec<(String, Json)>,
 }
 
 impl Reason {
-    /// Creates a reason. `bindings` has the bound names or operands of the formula, with their values.
+    /// Creates a reason. `holds` is the value of the formula, and `bindings` has its bound names or operands.
     #[must_use]
-    pub fn new(text: String, span: SpanId, bindings: impl IntoIterator<Item = (String, Value)>) -> Self {
-        Self { text, span, bindings: bindings.into_iter().map(|(name, value)| (name, Json(value))).collect() }
+    pub fn new(text: String, span: SpanId, holds: bool, bindings: impl IntoIterator<Item = (String, Value)>) -> Self {
+        Self { text, span, holds, bindings: bindings.into_iter().map(|(name, value)| (name, Json(value))).collect() }
     }
 }
 

@@ -48,7 +48,7 @@ pub(super) struct Page<'m> {
 impl<'m> Page<'m> {
     /// Starts the page of the module `file`. Call it inside [`mpcal_compiler::with_stack`].
     pub(super) fn new(file: &Path, origin: Origin, sources: &'m Sources, model: Model<'m>) -> Self {
-        let mut run = Run::new(&file.display().to_string(), origin);
+        let mut run = Run::new(&file.file_name().unwrap_or_default().to_string_lossy(), origin);
         let listing = Listing::new(sources, &mut run);
         let narrator = match model {
             Model::Archetypes(program) => Narrator::Processes(Box::new(Processes::new(program))),
@@ -108,7 +108,10 @@ impl<'m> Page<'m> {
             mpcal_check::ComponentValue::Process(..) => None,
         };
         match &self.narrator {
-            Narrator::Processes(processes) => processes.translated(&self.state),
+            Narrator::Processes(processes) => {
+                let translated = processes.program.translated(&processes.state(&self.state).view(), true);
+                translated.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+            }
             Narrator::Actions(_) => self.state.iter().filter_map(value).collect(),
         }
     }
@@ -116,6 +119,14 @@ impl<'m> Page<'m> {
     /// Returns the first source line that `text` names as `FILE:LINE`.
     pub(super) fn line_in(&mut self, text: &str) -> Option<mpcal_view::SpanId> {
         self.listing.line_in(&mut self.run, text)
+    }
+}
+
+/// Fails if the directory of the requested page does not exist, so that a long search is not wasted.
+pub(super) fn check_destination(path: Option<&Path>, format: MessageFormat) -> Result<(), Exit> {
+    match path.filter(|path| !super::files::directory(path).is_dir()) {
+        Some(path) => Err(report::error(format, Some(path), "the directory of this file does not exist", None)),
+        None => Ok(()),
     }
 }
 

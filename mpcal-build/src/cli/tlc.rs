@@ -59,6 +59,7 @@ impl Tlc {
         let Some(name) = self.file.file_name().and_then(|n| n.to_str()) else {
             return Err(report::error(format, Some(&self.file), "not a valid file name", None));
         };
+        page::check_destination(self.html.as_deref(), format)?;
         let tools = TlaTools::find(self.tlc_jar.as_deref(), &config.include, format)?;
         let mut config = config.clone();
         if let Some([_, named]) = self.arguments.windows(2).find(|pair| pair[0] == "-config") {

@@ -16,7 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use mpcal_check::trace::{validate_run, Divergence, Recording, Step, Validation, ValidationOptions, Verdict};
+use mpcal_check::trace::{validate_run, Divergence, Recording, Step, ValidationOptions, Verdict};
 use mpcal_check::Interpreted;
 use serde_json::json;
 
@@ -146,6 +146,7 @@ impl Trace {
 
 impl Check {
     fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+        super::page::check_destination(self.html.as_deref(), format)?;
         let recording = self.logs.read(format)?;
         let compilation = report::compile(config, &self.file, format, |c| c.checkable_model().is_some())?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
@@ -156,15 +157,15 @@ impl Check {
             let mut meter = progress::Meter::new(format);
             validate_run(&model, &recording, &question, &mut |progress| meter.show(progress))
         });
-        let Validation { verdict, origins, .. } =
-            validation.map_err(|message| report::model_error(format, &self.file, &message))?;
+        let validation = validation.map_err(|message| report::model_error(format, &self.file, &message))?;
+        let verdict = &validation.verdict;
         let text = match format {
-            MessageFormat::Human => as_text(&verdict),
-            MessageFormat::Json => format!("{}\n", as_json(&verdict)),
+            MessageFormat::Human => as_text(verdict),
+            MessageFormat::Json => format!("{}\n", as_json(verdict)),
         };
         print(&text, format)?;
         if let Some(path) = &self.itf {
-            let (status, behaviour) = match &verdict {
+            let (status, behaviour) = match verdict {
                 Verdict::Explained { behaviour, .. } => ("explained", behaviour),
                 Verdict::Wrong { behaviour, .. } => ("violation", behaviour),
                 Verdict::Unexplained(frontier) | Verdict::Open(frontier) => ("unexplained", &frontier.behaviour),
@@ -174,10 +175,8 @@ impl Check {
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
         if let Some(path) = &self.html {
-            let origins: Vec<_> = origins.iter().map(|origin| origin.map(|id| (id.process, id.step))).collect();
-            let found = (&verdict, &origins[..]);
-            let summary = as_text(&verdict);
-            let build = || page::of_validation(&self.file, &compilation, &recording, found, &summary);
+            let summary = as_text(verdict);
+            let build = || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
             let document =
                 mpcal_compiler::with_stack(build).map_err(|why| report::model_error(format, &self.file, &why))?;
             super::page::write(path, &document, format)?;

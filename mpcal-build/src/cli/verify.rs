@@ -17,7 +17,7 @@ use mpcal_check::{Checkpoint, Interpreted, Limits, SearchOptions, Strategy, Walk
 
 use super::compiled::{self, Linked};
 use super::route::{self, Engine};
-use super::{limits, report, Exit, MessageFormat};
+use super::{limits, page, report, Exit, MessageFormat};
 use crate::Config;
 
 /// Model-check the invariants and liveness properties that the configuration lists.
@@ -210,7 +210,9 @@ impl Verify {
     /// Runs the search, prints its report and writes the requested files. The steps are executed by `linked` if it is
     /// given, and by the interpreter otherwise.
     fn verify(&self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
-        if let Err(exit) = self.check_checkpoint(format) {
+        if let Err(exit) =
+            self.check_checkpoint(format).and_then(|()| page::check_destination(self.html.as_deref(), format))
+        {
             return exit;
         }
         if let Err(error) = limits::handle_interrupts() {

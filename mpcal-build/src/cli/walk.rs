@@ -52,6 +52,9 @@ const HELP: &str = "enter the number of a step, `b` to go back, `s` to show the 
 
 impl Walk {
     pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
+        if let Err(exit) = page::check_destination(self.html.as_deref(), format) {
+            return exit;
+        }
         let engine = if self.as_tla { Engine::Plain } else { Engine::Automatic };
         route::route(
             &self.file,

@@ -44,6 +44,7 @@ impl<'r> EvalContext<'r> {
             Some(_) => return Err(PathStop::Blocked),
             None => self.choose_element(bound, set, rest)?,
         };
+        self.log_pick(bound, set, |_| Some(element.clone()));
         self.bind_value(bound, Ok(element));
         Ok(())
     }

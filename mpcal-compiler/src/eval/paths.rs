@@ -6,7 +6,6 @@
 use std::collections::HashMap;
 use std::ops::ControlFlow;
 
-use mpcal_eval::embedded::Handle;
 use mpcal_values::Value;
 
 use super::context::EvalContext;
@@ -145,7 +144,10 @@ impl<'p> PathFinder<'p> {
     #[must_use]
     pub fn paths(&self, globals: &[Value], process: &Process, logged: Option<&[Value]>) -> Vec<Path> {
         let Some(section) = self.program.section(process) else { return Vec::new() };
-        let mut run = EvalContext::new(self.program, globals.to_vec(), process.clone());
+        let mut run = match logged {
+            Some(_) => EvalContext::for_replay(self.program, globals, process),
+            None => EvalContext::new(self.program, globals.to_vec(), process.clone()),
+        };
         let (mut paths, mut tried) = (Vec::new(), 0);
         run.each_path(globals, process, |run| {
             let script = logged.map(|values| values.iter().rev().cloned().collect());
@@ -230,13 +232,12 @@ impl<'r> EvalContext<'r> {
         }
     }
 
-    /// Records the element that the `with` statement `step` chooses from `set`.
-    pub(super) fn log_pick(&mut self, step: &Step, bound: BoundId, set: &Expr, element: Handle) {
-        let statement = self.statement(Site::Step(step));
-        let value = statement.and_then(|_| self.session().export(element).ok());
+    /// Records the element that a `with` statement chooses from `set`. Calls `element` only if the path is recorded.
+    pub(super) fn log_pick(&mut self, bound: BoundId, set: &Expr, element: impl FnOnce(&Self) -> Option<Value>) {
+        let value = self.path.as_ref().and_then(|_| element(self));
         if let (Some(log), Some(value)) = (&mut self.path, value) {
             let name = self.program.model.bound(bound).name.to_string();
-            log.decisions.push((statement, set.span, Decision::With(name, value)));
+            log.decisions.push((None, set.span, Decision::With(name, value)));
         }
     }
 

@@ -418,7 +418,7 @@ impl<'r> EvalContext<'r> {
                     run.bind(*bound, Ok(element));
                     !matches!(run.steps(filter), Err(PathStop::Blocked))
                 })?;
-                self.log_pick(step, *bound, set, element);
+                self.log_pick(*bound, set, |run| run.session().export(element).ok());
                 self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {

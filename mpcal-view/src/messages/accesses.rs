@@ -17,9 +17,10 @@ impl Ledger {
             let value = &access.value;
             if !access.is_write {
                 // A read may also yield a batch of messages.
-                if !self.receive(value, &access.indices, (lane, index)) && matches!(value, Value::Seq(_)) {
+                if !self.receive(value, &access.indices, (lane, index), &step.senders) && matches!(value, Value::Seq(_))
+                {
                     for (_, item) in entries(value).into_iter().filter(|(_, item)| is_record(item)) {
-                        self.receive(item, &access.indices, (lane, index));
+                        self.receive(item, &access.indices, (lane, index), &step.senders);
                     }
                 }
                 continue;
@@ -42,7 +43,7 @@ impl Ledger {
     }
 
     /// Matches a read of `value` at `indices` with a write. Returns `false` if there is none.
-    fn receive(&mut self, value: &Value, indices: &[Value], by: (LaneId, usize)) -> bool {
+    fn receive(&mut self, value: &Value, indices: &[Value], by: (LaneId, usize), senders: &[usize]) -> bool {
         let Some(queues) = self.in_transit.get(value) else { return false };
         let own = self.ids[by.0 .0].as_slice();
         let address = if indices.is_empty() { own } else { indices };
@@ -56,9 +57,10 @@ impl Ledger {
             keys().find(|(channel, path)| is_batch(*channel) && !self.processes.contains_key(&path[0]))
         };
         let Some(key) = key.or_else(in_batch).cloned() else { return false };
-        let mut taken = None;
+        let mut taken = self.take_sent_by(value, &key, senders);
+        let is_known = taken.is_some();
         // Among equal messages, skip those that a later message of their sender has overtaken: they were lost.
-        while let Some(oldest) = self.take(value, &key) {
+        while let Some(oldest) = if is_known { None } else { self.take(value, &key) } {
             taken = Some(oldest);
             if !self.is_overtaken(oldest) {
                 break;
@@ -71,6 +73,19 @@ impl Ledger {
             *latest = taken.max(*latest);
         }
         true
+    }
+
+    /// Removes the candidate in transit that one of the steps `senders` has sent, and returns its index.
+    fn take_sent_by(&mut self, value: &Value, key: &(usize, Vec<Value>), senders: &[usize]) -> Option<usize> {
+        let queues = self.in_transit.get_mut(value)?;
+        let queue = queues.get_mut(key)?;
+        let sent = |index: &usize| self.candidates[*index].sent.map(|(_, step)| step);
+        let position = senders.iter().find_map(|step| queue.binary_search_by_key(&Some(*step), sent).ok())?;
+        let taken = queue.remove(position);
+        if queue.is_empty() {
+            queues.remove(key);
+        }
+        taken
     }
 
     fn is_overtaken(&self, index: usize) -> bool {

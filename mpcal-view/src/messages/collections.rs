@@ -5,12 +5,15 @@
 
 use mpcal_values::{Seq, Value};
 
-use crate::delta::common_suffix;
+use crate::delta::{common_suffix, differs_in};
 use crate::document::Access;
 use crate::value::{entries, entry, is_record, is_scalar};
 
 /// The largest change to a count in a bag that is taken for copies of a message.
 const MAX_COPIES: i64 = 4;
+
+/// The largest number of items that are recognized as inserted before an item of a queue. It keeps comparisons linear.
+const MAX_INSERTED: usize = 64;
 
 /// The kind of collection that holds an element.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -127,7 +130,7 @@ impl Comparison<'_> {
         let mut rest: Vec<_> = (prefix + 1..).zip(new.iter().take(new.len() - suffix)).collect();
         let (mut next, mut added) = (0, Vec::new());
         for (position, item) in (prefix + 1..).zip(old.iter().take(old.len() - suffix)) {
-            match rest[next..].iter().position(|(_, kept)| *kept == item) {
+            match rest[next..].iter().take(MAX_INSERTED).position(|(_, kept)| *kept == item) {
                 Some(skipped) => {
                     added.extend_from_slice(&rest[next..next + skipped]);
                     next += skipped + 1;
@@ -185,5 +188,7 @@ impl Comparison<'_> {
 /// Returns `true` if `new` is the queue of records `old` without its first item, and with another at its end.
 fn is_rotation(old: &Seq<Value>, new: &Seq<Value>) -> bool {
     let is_flat = |item: &Value| is_record(item) && entries(item).iter().all(|(_, field)| is_scalar(field));
-    old.len() > 1 && old.iter().take(1).all(is_flat) && old.part(1, old.len()).common_prefix(new) + 1 == old.len()
+    differs_in(old, new, 2)
+        && old.iter().take(1).all(is_flat)
+        && old.part(1, old.len()).common_prefix(new) + 1 == old.len()
 }

@@ -200,6 +200,9 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
         assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
         assert_eq!(list(&page.0["steps"][2]["branches"]).len(), if command.contains("check") { 2 } else { 0 });
     }
+    fs::write(directory.path().join("m.cfg"), "INVARIANT Unseen").unwrap();
+    let (violation, _) = page(&directory, "trace check m.tla 1.steps", "");
+    assert!(violation.0["outcome"]["step"] == 2 && !list(&violation.0["outcome"]["explanation"]).is_empty());
     write(&directory.path().join("1.steps"), &log_of(&steps(5)));
     let (page, _) = page(&directory, "trace check m.tla 1.steps", "");
     assert_eq!(page.steps(), ["Client(1) ask", "Server(2) serve (rejected)", "Server(2) rest (unchecked)"]);

@@ -73,8 +73,11 @@ impl<'s> Session<'s> {
             Some("take") if self.take(index("choice")?) => {}
             Some("take") => return Err(invalid("there is no such choice")),
             Some("back") => {
-                let count = usize::try_from(number("step")?.saturating_add(1));
-                self.go_back(count.map_err(|_| invalid("there is no such step"))?).map_err(|error| invalid(&error))?;
+                // The page may also have a failed step, which has no state.
+                let count = usize::try_from(number("step")?.saturating_add(1)).ok();
+                let count = count.filter(|count| *count <= self.walk.behaviour().len() + 1);
+                self.go_back(count.ok_or_else(|| invalid("there is no such step"))?)
+                    .map_err(|error| invalid(&error))?;
             }
             Some("evaluate") => {
                 let expression = call["expression"].as_str().ok_or_else(|| invalid("`expression` must be a string"))?;

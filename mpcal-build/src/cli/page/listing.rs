@@ -11,13 +11,15 @@ use crate::build_script::inputs;
 const MAX_EXCERPT: usize = 60;
 
 pub(super) struct Listing<'s> {
-    sources: &'s Sources,
+    pub(super) sources: &'s Sources,
 }
 
 impl<'s> Listing<'s> {
     /// Creates a listing, and embeds the model's own file.
     pub(super) fn new(sources: &'s Sources, run: &mut Run) -> Self {
-        embed(run, sources.model());
+        if !sources.model().text.is_empty() {
+            embed(run, sources.model());
+        }
         Self { sources }
     }
 
@@ -41,7 +43,8 @@ impl<'s> Listing<'s> {
                 Some((at, digits.parse::<usize>().ok()?, file))
             })
         };
-        let (_, number, file) = self.sources.files().filter_map(mention).min_by_key(|(at, ..)| *at)?;
+        let (_, number, file) =
+            self.sources.files().filter(|file| !file.text.is_empty()).filter_map(mention).min_by_key(|(at, ..)| *at)?;
         let text = user_text(file);
         let line = text.lines().nth(number.checked_sub(1)?)?;
         let column = |part: &str| part.chars().count() + 1;

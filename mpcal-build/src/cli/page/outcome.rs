@@ -6,7 +6,8 @@ use mpcal_view::{Document, Outcome, OutcomeKind, Reason};
 use super::{Narrator, Page};
 
 impl Page<'_> {
-    /// Finishes the page with the counterexample of a search. `conclusion` is the summary if there is none.
+    /// Finishes the page with the counterexample of a search. If there is none, the first line of `conclusion` is the
+    /// summary, and its other lines are a detail.
     pub(in crate::cli) fn of_search(
         mut self,
         report: &Report,
@@ -85,14 +86,21 @@ impl Page<'_> {
         }
     }
 
-    pub(super) fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
+    /// Explains in `outcome` why the last state of an MPCal model violates the invariant `name`. Returns `false` if it
+    /// does not.
+    pub(in crate::cli) fn explain_last_state(&mut self, name: &str, outcome: &mut Outcome) -> bool {
+        let Narrator::Processes(processes) = &self.narrator else { return false };
+        let Some(found) = processes.program.explain(name, &processes.state(&self.state).view()) else { return false };
+        self.explain(&Explanation::new(found, self.listing.sources), outcome);
+        true
+    }
+
+    fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
         for (at, step) in explanation.steps.iter().enumerate() {
             let span = self.listing.span(&mut self.run, step.excerpt.span);
             let operands = explanation.values.iter().filter(|_| at + 1 == explanation.steps.len());
             let bindings = step.bindings.iter().chain(operands).cloned();
-            // The page lists the bindings itself.
-            let text = if step.bindings.is_empty() { step.to_string() } else { step.excerpt.text.clone() };
-            outcome.explanation.push(Reason::new(text, span, bindings));
+            outcome.explanation.push(Reason::new(step.excerpt.text.clone(), span, step.holds, bindings));
             outcome.span = outcome.span.or(Some(span));
         }
     }

@@ -15,7 +15,7 @@ use super::listing::Listing;
 const CRASH_NAMES: [&str; 4] = ["crash", "crashed", "fail", "faillabel"];
 
 pub(super) struct Processes<'m> {
-    program: &'m Program,
+    pub(super) program: &'m Program,
     finder: PathFinder<'m>,
     /// The name, lane and interpreter state of each process, in the order of a state's components.
     processes: Vec<(String, LaneId, Process)>,
@@ -111,12 +111,10 @@ impl<'m> Processes<'m> {
         actor.is_some_and(|actor| self.processes[actor].2.has_ended())
     }
 
-    /// Returns the variables of the translation in `state`, which must be the last state.
-    #[cfg(feature = "explore")]
-    pub(super) fn translated(&self, state: &[Component]) -> Vec<(String, Value)> {
+    /// Returns the last state, whose components are `state`, as the interpreter represents it.
+    pub(super) fn state(&self, state: &[Component]) -> eval::State {
         let processes = self.processes.iter().map(|(.., process)| process.clone()).collect();
-        let state = eval::State { globals: globals(state), processes };
-        self.program.translated(&state.view(), true).into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+        eval::State { globals: globals(state), processes }
     }
 
     fn position(&self, name: &str) -> Option<usize> {

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use mpcal_check::{Component, ComponentValue, Explanation, State};
+use mpcal_check::{Component, ComponentValue, State};
 use mpcal_compiler::counterexample::{self, Behaviour, Origins, Verdict};
 use mpcal_compiler::eval::{self, Program};
 use mpcal_compiler::{with_stack, Compilation, Source, Sources, Span};
@@ -102,8 +102,8 @@ fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outco
         page.append_failed_step(&summary, &mut outcome);
     }
     let invariant = summary.strip_prefix("Invariant ").and_then(|rest| rest.split(' ').next());
-    if let Some(explanation) = invariant.and_then(|name| program.explain(name, &state.view())) {
-        page.explain(&Explanation::new(explanation, compilation.sources()), &mut outcome);
+    if let Some(name) = invariant {
+        page.explain_last_state(name, &mut outcome);
     }
     Some(page.run.finish(outcome))
 }

@@ -6,15 +6,15 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use mpcal_check::trace::{Divergence, ProcessLog, Recording, Step, Verdict};
-use mpcal_check::State;
+use mpcal_check::trace::{Divergence, ProcessLog, Recording, Step, StepId, Validation, Verdict};
+use mpcal_check::{Failure, State};
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::Compilation;
 use mpcal_view::{Access, Document, Fault, FaultKind, LaneId, Origin, Outcome, OutcomeKind, Run, StepKind};
 
 use crate::cli::page::{Model, Page};
 
-/// The maximum number of steps on a page. The earliest steps of a longer run are left out.
+/// The maximum number of steps on a page. A longer run is shown at its end, or around a violation.
 const MAX_STEPS: usize = 100_000;
 
 /// The number of steps of each process that are shown after its rejected step.
@@ -36,9 +36,9 @@ fn mark_restart(run: &mut Run, lane: Option<LaneId>, process: &str, index: usize
     run.fault(fault);
 }
 
-fn note_omitted(run: &mut Run, omitted: usize) {
-    if omitted > 0 {
-        run.fact("steps", format!("the first {omitted} are not shown"));
+fn note_omitted(run: &mut Run, first: usize, last: usize) {
+    for (end, count) in [("first", first), ("last", last)].into_iter().filter(|(_, count)| *count > 0) {
+        run.fact("steps", format!("the {end} {count} are not shown"));
     }
 }
 
@@ -52,7 +52,7 @@ pub(super) fn of_recording(recording: &Recording) -> Document {
     }
     steps.sort_by_key(|(.., step)| step.time);
     let omitted = steps.len().saturating_sub(MAX_STEPS);
-    note_omitted(&mut run, omitted);
+    note_omitted(&mut run, omitted, 0);
     run.push(mpcal_view::Step::default());
     for (lane, log, logged) in &steps[omitted..] {
         let mut step = mpcal_view::Step::default();
@@ -66,13 +66,12 @@ pub(super) fn of_recording(recording: &Recording) -> Document {
     run.finish(Outcome::new(OutcomeKind::Incomplete, "the recorded steps, not checked against a model"))
 }
 
-/// Returns the page of a validation. `origins` has the recorded step that leads to each state of the verdict's behaviour,
-/// as indices of a process and of its step. `summary` is the verdict as text.
+/// Returns the page of a validation. `summary` is the verdict as text.
 pub(super) fn of_validation(
     file: &Path,
     compilation: &Compilation,
     recording: &Recording,
-    (verdict, origins): (&Verdict, &[Option<(usize, usize)>]),
+    Validation { verdict, origins, messages, .. }: &Validation,
     summary: &str,
 ) -> Result<Document, String> {
     let mut program = Program::of(compilation)?;
@@ -80,56 +79,64 @@ pub(super) fn of_validation(
         program = program.with_opaque_values(&recording.opaque_values());
     }
     let mut page = Page::new(file, Origin::Trace, compilation.sources(), Model::Archetypes(&program));
-    let behaviour = match verdict {
-        Verdict::Explained { behaviour, .. } | Verdict::Wrong { behaviour, .. } => behaviour,
-        Verdict::Unexplained(divergence) | Verdict::Open(divergence) => &divergence.behaviour,
+    let (kind, behaviour) = match verdict {
+        Verdict::Explained { behaviour, .. } => (OutcomeKind::Ok, behaviour),
+        Verdict::Wrong { behaviour, .. } => (OutcomeKind::Invariant, behaviour),
+        Verdict::Unexplained(divergence) => (OutcomeKind::Rejected, &divergence.behaviour),
+        Verdict::Open(divergence) => (OutcomeKind::Incomplete, &divergence.behaviour),
     };
-    let (omitted, clock) = (behaviour.len().saturating_sub(MAX_STEPS + 1), clock(recording));
-    note_omitted(&mut page.run, omitted);
-    if let Some(first) = behaviour.get(omitted) {
-        page.extend(&[State { step: None, components: first.components.clone() }]);
-    }
-    // The index on the page of each state, by the number of recorded steps before it.
-    let (mut positions, mut matched) = (HashMap::new(), origins.iter().take(omitted + 1).flatten().count());
-    for (state, origin) in behaviour.iter().zip(origins).skip(omitted + 1) {
-        let logged = origin.map(|(process, step)| (&recording.processes[process], step));
-        let logged = logged.map(|(log, step)| (log, &log.steps[step]));
-        let mut step = page.describe(state, logged.map(|(_, step)| step.accesses()).as_deref());
-        step.time = logged.and_then(|(_, step)| clock(step));
-        step.text = logged.is_none().then(|| "not in the logs: the model needs this step".to_owned());
-        let lane = step.lane;
-        let index = page.take(step, state);
-        if let Some((log, logged)) = logged {
-            matched += 1;
-            positions.insert(matched, index);
-            if logged.starts_again {
+    let mut outcome = Outcome::new(kind, summary.lines().next().unwrap_or_default());
+    // The index of the first state that may violate the invariant. Unrecorded steps may follow before one does.
+    let violation = match verdict {
+        Verdict::Wrong { steps, failure, .. } => {
+            let mut recorded = origins.iter().enumerate().filter(|(_, origin)| origin.is_some());
+            Some((steps.checked_sub(1).and_then(|last| recorded.nth(last)).map_or(0, |(at, _)| at), failure))
+        }
+        Verdict::Explained { .. } | Verdict::Unexplained(_) | Verdict::Open(_) => None,
+    };
+    let omitted = behaviour.len().saturating_sub(MAX_STEPS + 1);
+    let omitted = violation.map_or(omitted, |(at, _)| omitted.min(at.saturating_sub(MAX_STEPS / 2)));
+    note_omitted(&mut page.run, omitted, behaviour.len().saturating_sub(omitted + MAX_STEPS + 1));
+    outcome.step = violation.map(|(at, _)| at - omitted);
+    let (mut senders, mut positions) = (HashMap::<StepId, Vec<StepId>>::new(), HashMap::new());
+    messages.iter().for_each(|(send, receive)| senders.entry(*receive).or_default().push(*send));
+    let clock = clock(recording);
+    for (at, (state, origin)) in behaviour.iter().zip(origins).enumerate().skip(omitted).take(MAX_STEPS + 1) {
+        if at == omitted {
+            page.extend(&[State { step: None, components: state.components.clone() }]);
+        } else {
+            let logged = origin.map(|id| (&recording.processes[id.process], id.step));
+            let logged = logged.map(|(log, step)| (log, &log.steps[step]));
+            let mut step = page.describe(state, logged.map(|(_, step)| step.accesses()).as_deref());
+            step.time = logged.and_then(|(_, step)| clock(step));
+            step.text = logged.is_none().then(|| "not in the logs: the model needs this step".to_owned());
+            let sends = origin.and_then(|id| senders.get(&id)).into_iter().flatten();
+            step.senders = sends.filter_map(|send| positions.get(send).copied()).collect();
+            let lane = step.lane;
+            let index = page.take(step, state);
+            positions.extend(origin.map(|id| (id, index)));
+            if let Some((log, _)) = logged.filter(|(_, step)| step.starts_again) {
                 mark_restart(&mut page.run, lane, &name(log), index);
             }
         }
-    }
-    let summary = summary.lines().next().unwrap_or_default();
-    let outcome = match verdict {
-        Verdict::Explained { .. } => Outcome::new(OutcomeKind::Ok, summary),
-        Verdict::Wrong { steps, .. } => {
-            let mut outcome = Outcome::new(OutcomeKind::Invariant, summary);
-            outcome.step = Some(positions.get(steps).copied().unwrap_or(0));
-            outcome
+        if let Some((first, Failure::Invariant(invariant))) = violation {
+            let is_due = (at == first || (at > first && origin.is_none())) && outcome.explanation.is_empty();
+            if is_due && page.explain_last_state(invariant, &mut outcome) {
+                outcome.step = page.run.last();
+            }
         }
-        Verdict::Unexplained(divergence) => reject(&mut page, recording, divergence, OutcomeKind::Rejected, summary),
-        Verdict::Open(divergence) => reject(&mut page, recording, divergence, OutcomeKind::Incomplete, summary),
-    };
+    }
+    if let Verdict::Unexplained(divergence) | Verdict::Open(divergence) = verdict {
+        reject(&mut page, recording, divergence, &mut outcome);
+    }
     Ok(page.run.finish(outcome))
 }
 
-/// Appends the steps at and after `divergence`, and returns the outcome, which selects the likeliest cause.
-fn reject(
-    page: &mut Page<'_>,
-    recording: &Recording,
-    divergence: &Divergence,
-    kind: OutcomeKind,
-    summary: &str,
-) -> Outcome {
-    let (mut outcome, clock) = (Outcome::new(kind, summary), clock(recording));
+/// Appends the steps at and after `divergence`, and selects the likeliest cause in `outcome`.
+fn reject(page: &mut Page<'_>, recording: &Recording, divergence: &Divergence, outcome: &mut Outcome) {
+    // A search that has given up has not shown that the model rejects anything.
+    let kind = if outcome.kind == OutcomeKind::Rejected { StepKind::Rejected } else { StepKind::Unchecked };
+    let clock = clock(recording);
     page.run.fact("matched steps", format!("{} of {}", divergence.explained, divergence.all));
     if page.run.last().is_none() {
         page.run.push(mpcal_view::Step::default());
@@ -148,7 +155,7 @@ fn reject(
                 continue;
             }
             let (process, why) = (&unmatched.process, &unmatched.why);
-            (step.kind, step.text, step.span) = (Some(StepKind::Rejected), Some(why.clone()), page.line_in(why));
+            (step.kind, step.text, step.span) = (Some(kind), Some(why.clone()), page.line_in(why));
             if outcome.step.is_none() {
                 outcome.details.push(format!("step {} of {process}, {}: {why}", unmatched.number, unmatched.label));
                 outcome.span = step.span;
@@ -156,5 +163,4 @@ fn reject(
             outcome.step = outcome.step.or(Some(page.run.push(step)));
         }
     }
-    outcome
 }

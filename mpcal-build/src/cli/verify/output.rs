@@ -61,7 +61,8 @@ pub(super) fn print_report(
 /// Returns the page for `--html`.
 pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model: Model<'_>) -> Document {
     let page = Page::new(&flags.file, Origin::Verify, sources, model);
-    page.of_search(&findings.report, findings.explanation.as_ref(), &findings.outcome())
+    let notes = findings.vacuity.as_ref().map(super::diagnosis::vacuity_text).unwrap_or_default();
+    page.of_search(&findings.report, findings.explanation.as_ref(), &(findings.outcome() + &notes))
 }
 
 fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {

@@ -13,7 +13,7 @@ use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
-use crate::cli::page::Model;
+use crate::cli::page::{self, Model};
 use crate::cli::route::{self, Engine, Refusal};
 use crate::cli::{graph, limits, report, Exit, MessageFormat};
 use crate::Config;
@@ -192,10 +192,17 @@ impl<'r> Run<'r> {
     /// Ends a run whose false assumption has been reported as an error. That is a verdict, so JSON output also has a
     /// report.
     fn false_assumption(&self, message: &str) -> Exit {
+        let findings = Findings::false_assumption(message, limits::elapsed());
+        if let Some(path) = &self.flags.html {
+            let sources = Sources::new(Source::new("", ""));
+            let document = output::page(self.flags, &findings, &sources, Model::Plain(&|_| None));
+            if let Err(exit) = page::write(path, &document, self.format) {
+                return exit;
+            }
+        }
         if self.format == MessageFormat::Human {
             return Exit::Failure;
         }
-        let findings = Findings::false_assumption(message, limits::elapsed());
         let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", self.format);
         printed.err().unwrap_or(Exit::Failure)
     }
