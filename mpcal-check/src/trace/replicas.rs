@@ -21,8 +21,8 @@ struct Replica {
     merges: Vec<Merge>,
     /// The steps that accessed the replica, sorted by the version that they found.
     accesses: Vec<ReplicaAccess>,
-    /// The time at which the next incarnation took its first step.
-    restart: Option<i64>,
+    /// The time at which the next incarnation took its first step, and its index.
+    restart: Option<(i64, usize)>,
 }
 
 #[derive(Clone, Copy)]
@@ -67,12 +67,13 @@ impl Replicas {
         for (at, own) in self.all.iter_mut().enumerate() {
             own.merges.sort_by_key(|merge| merge.to.version);
             own.accesses.sort_by_key(|access| access.version);
-            let later = starts.iter().filter(|(location, start)| *location == own.location && *start > starts[at].1);
-            own.restart = later.filter_map(|(_, start)| *start).min();
+            let later =
+                starts.iter().zip(0..).filter(|((place, start), _)| *place == own.location && *start > starts[at].1);
+            own.restart = later.filter_map(|((_, start), next)| Some(((*start)?, next))).min();
             times.push(own.merges.iter().map(|merge| merge.after).collect());
             // A crash may have undone the changes that no peer received. Only the restart shows that, so they are
             // postponed until then, which keeps the search from backtracking over the steps of other processes.
-            let Some(restart) = own.restart else { continue };
+            let Some((restart, _)) = own.restart else { continue };
             let steps = own.accesses.iter().filter(|access| access.version >= sent[at]).map(|access| access.step);
             let merges = (0..own.merges.len()).filter(|index| own.merges[*index].to.version > sent[at]);
             for event in steps.chain(merges.map(|index| Event::new(first_lane + at, index))) {
@@ -162,8 +163,11 @@ impl MergeReplay {
         self.note_length(replicas, replica, to.version.saturating_sub(1), state);
         let peer = replicas.index(from)?;
         let peer_location = &replicas.all[peer].location;
+        // The last state of an incarnation is the first state of the next one.
+        let recovered = || self.lengths.get(&(replicas.all[peer].restart?.1, 1));
+        let length = self.lengths.get(&(peer, from.version)).or_else(recovered).copied();
         let position = match value_in(&state.globals, peer_location)? {
-            Value::Seq(history) => Some(self.lengths.get(&(peer, from.version)).copied().unwrap_or(history.len())),
+            Value::Seq(history) => Some(length.unwrap_or(history.len())),
             _ => None,
         };
         let attempt = |(n, pattern): (usize, usize)| {

@@ -15,7 +15,7 @@ use mpcal_tests::expressions::{expression, NAMES};
 use mpcal_tests::programs::{base_port, command};
 use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
 use mpcal_tests::tier::scale;
-use mpcal_tests::{files, fixtures, text};
+use mpcal_tests::{example_directory, files, fixtures, text};
 
 /// Validates `records` against a model with this `block`, which starts on line 4. A search may visit `most` states.
 fn validate(block: &str, records: &[Record], open: &[String], most: usize) -> Validation {
@@ -57,6 +57,16 @@ fn a_mismatch_in_stored_logs_of_version_4_is_found() {
     let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with("trace validation failed")).collect();
     assert!(lines.len() > 2 && lines[2].contains("of Client(11), send: chain.tla:"), "{printed}");
     assert!(lines[2].ends_with("the model has no step that resets `chain`"), "{printed}");
+}
+
+/// In this run of `shopcart`, a node merges the last state of a killed peer after that peer has restarted and moved on.
+#[test]
+fn stored_logs_with_merges_partitions_and_crashes_are_valid() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    command.args("trace check --max-states 300 --config trace.cfg --open wishes".split(' '));
+    command.arg(example_directory("shopcart").join("shopcart.tla")).arg(".");
+    let printed = text(&command.current_dir(fixtures("traces").join("shopcart")).output().expect("the command runs"));
+    assert!(printed.contains("the model matches all 183 steps"), "{printed}");
 }
 
 #[test]

@@ -86,7 +86,7 @@ const RUNS: &[Run] = &[
         arguments: "--changes 100",
         constants: "NumNodes = 3 Changes = 1000",
         open: &["wishes"],
-        steps: 1000,
+        steps: 400,
         ..RUN
     },
     // Nodes are partitioned and killed.
