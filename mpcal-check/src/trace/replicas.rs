@@ -21,7 +21,7 @@ struct Replica {
     merges: Vec<Merge>,
     /// The steps that accessed the replica, sorted by the version that they found.
     accesses: Vec<ReplicaAccess>,
-    /// The time at which the next incarnation took its first step, and its index.
+    /// The time at which the next incarnation first appears in the logs, and its index.
     restart: Option<(i64, usize)>,
 }
 
@@ -58,12 +58,16 @@ impl Replicas {
     /// the steps, and returns the order of merges and steps.
     pub(super) fn finish(&mut self, merges: Vec<Merge>, times: &mut Vec<Vec<i64>>) -> Vec<Dependency> {
         let (first_lane, mut sent) = (times.len(), vec![0; self.all.len()]);
+        let start = |own: &Replica| own.accesses.iter().map(|own| times[own.step.lane()][own.step.index()]).min();
+        let mut starts: Vec<_> = self.all.iter().map(|own| (own.location.clone(), start(own))).collect();
         for merge in merges {
             self.index(merge.to).into_iter().for_each(|at| self.all[at].merges.push(merge));
             self.index(merge.from).into_iter().for_each(|at| sent[at] = merge.from.version.max(sent[at]));
+            // A replica exchanges states before its first step.
+            for at in [merge.from, merge.to].into_iter().filter_map(|state| self.index(state)) {
+                starts[at].1 = starts[at].1.min(Some(merge.after));
+            }
         }
-        let start = |own: &Replica| own.accesses.iter().map(|own| times[own.step.lane()][own.step.index()]).min();
-        let starts: Vec<_> = self.all.iter().map(|own| (own.location.clone(), start(own))).collect();
         for (at, own) in self.all.iter_mut().enumerate() {
             own.merges.sort_by_key(|merge| merge.to.version);
             own.accesses.sort_by_key(|access| access.version);
