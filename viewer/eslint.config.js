@@ -19,7 +19,8 @@ export default defineConfig(
             'no-restricted-syntax': [
                 'error',
                 {
-                    selector: ':matches(Identifier, JSXIdentifier)[name=/^((inner|outer|insertAdjacent)HTML|dangerouslySetInnerHTML)$/]',
+                    selector:
+                        ':matches(Identifier, JSXIdentifier)[name=/^((inner|outer|insertAdjacent)HTML|dangerouslySetInnerHTML)$/]',
                     message: "A run's text is untrusted: never parse it as HTML.",
                 },
             ],
@@ -29,7 +30,9 @@ export default defineConfig(
         // Tests and scripts run in Node.js, and pass functions to the browser.
         files: ['**/*.js'],
         languageOptions: {
-            globals: globals('console process URL performance document window DOMParser requestAnimationFrame getComputedStyle'),
+            globals: globals(
+                'console process URL performance document window DOMParser requestAnimationFrame getComputedStyle',
+            ),
         },
     },
 );

@@ -9,7 +9,9 @@ const root = join(import.meta.dirname, '..');
 const read = (file) => readFileSync(join(root, file), 'utf8');
 
 const libraries = Object.entries(JSON.parse(read('package.json')).dependencies);
-const notices = libraries.map(([name, version]) => `${name} ${version}\n\n${read(`node_modules/${name}/LICENSE`).trim()}`);
+const notices = libraries.map(
+    ([name, version]) => `${name} ${version}\n\n${read(`node_modules/${name}/LICENSE`).trim()}`,
+);
 const origin = 'Generated from the directory `viewer` by `npm run build`. Do not edit.';
 
 const { outputFiles } = await build({

@@ -8,7 +8,10 @@ import { Run } from './run/run';
 import { App } from './shell/App';
 
 function EmbeddedRun() {
-    const run = useMemo(() => new Run(JSON.parse(document.getElementById('run')?.textContent ?? '') as RunDocument), []);
+    const run = useMemo(
+        () => new Run(JSON.parse(document.getElementById('run')?.textContent ?? '') as RunDocument),
+        [],
+    );
     return <App initial={run} />;
 }
 

@@ -21,11 +21,20 @@ async function assertInert(page) {
         await page.keyboard.press('k');
     }
     assert.equal(await page.evaluate(() => window.injected), undefined);
-    const svg = await page.evaluate((source) => {
-        const { documentElement } = new DOMParser().parseFromString(source, 'image/svg+xml');
-        return { tags: [...documentElement.querySelectorAll('*')].map(({ localName }) => localName), text: documentElement.textContent };
-    }, await exported(page, 'SVG'));
-    assert.deepEqual(svg.tags.filter((tag) => !['svg', 'g', 'title', 'text', 'rect', 'circle', 'path'].includes(tag)), []);
+    const svg = await page.evaluate(
+        (source) => {
+            const { documentElement } = new DOMParser().parseFromString(source, 'image/svg+xml');
+            return {
+                tags: [...documentElement.querySelectorAll('*')].map(({ localName }) => localName),
+                text: documentElement.textContent,
+            };
+        },
+        await exported(page, 'SVG'),
+    );
+    assert.deepEqual(
+        svg.tags.filter((tag) => !['svg', 'g', 'title', 'text', 'rect', 'circle', 'path'].includes(tag)),
+        [],
+    );
     const mermaid = await exported(page, 'Mermaid');
     for (const line of mermaid.trim().split('\n')) assert.match(line.trim(), MERMAID_LINE);
     return [svg.text, mermaid.replace(/#(\d+);/g, (_, code) => String.fromCodePoint(Number(code)))];
@@ -45,9 +54,15 @@ describe('hostile strings', () => {
         const poison = (value, key) => {
             if (typeof value === 'string') return ['format', 'kind'].includes(key) ? value : hostile + value;
             if (Array.isArray(value)) return value.map((item) => poison(item));
-            return typeof value === 'object' && value ? Object.fromEntries(Object.entries(value).map(([name, item]) => [name, poison(item, name)])) : value;
+            return typeof value === 'object' && value
+                ? Object.fromEntries(Object.entries(value).map(([name, item]) => [name, poison(item, name)]))
+                : value;
         };
-        for (const file of [verified('viewer/test/models/retry'), verified('tests/fixtures/book/seats/Seats'), simulationPage]) {
+        for (const file of [
+            verified('viewer/test/models/retry'),
+            verified('tests/fixtures/book/seats/Seats'),
+            simulationPage,
+        ]) {
             const page = await open(withDocument(file, poison(documentOf(file))));
             for (const decoded of await assertInert(page)) assert.ok(decoded.includes('<img src=x'));
         }

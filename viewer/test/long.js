@@ -53,7 +53,9 @@ async function assertResponsive(context, model, length) {
     await screenshot(model);
 
     assert.ok((await exported(page, 'Mermaid')).length <= 50_000);
-    const [, first, last] = /Exported steps (\d+) to (\d+)/.exec(await text(page.getByRole('status', { name: 'Export' })));
+    const [, first, last] = /Exported steps (\d+) to (\d+)/.exec(
+        await text(page.getByRole('status', { name: 'Export' })),
+    );
     assert.ok(Number(first) < target && target < Number(last));
     return page;
 }

@@ -15,7 +15,10 @@ describe('other runs', () => {
         const page = await open(file);
         assert.ok(outcome.cycle < steps.length - 2);
         assert.equal(await page.locator('.row.repeats').count(), steps.length - 1 - outcome.cycle);
-        assert.match(await text(section('What went wrong')), new RegExp(`Steps ${outcome.cycle + 2} to ${steps.length} repeat forever`));
+        assert.match(
+            await text(section('What went wrong')),
+            new RegExp(`Steps ${outcome.cycle + 2} to ${steps.length} repeat forever`),
+        );
         assert.ok((await page.locator('.lanes .message.lost').count()) > 0);
         assert.match((await rows().allInnerTexts()).join(), /The request was lost/);
         assert.match(await exported(page, 'Mermaid'), /loop forever\n[^]*p1--xp0: ping[^]*\n +end\n/);
@@ -38,7 +41,11 @@ describe('other runs', () => {
     });
 
     test('a rejected step log shows the step and the reason', async () => {
-        const directory = copyOf('tests/compat/stored.tla', 'tests/compat/stored.cfg', 'tests/compat/b166118/files/stored.steps');
+        const directory = copyOf(
+            'tests/compat/stored.tla',
+            'tests/compat/stored.cfg',
+            'tests/compat/b166118/files/stored.steps',
+        );
         edit(join(directory, 'stored.tla'), 'finished := number;', 'finished := IF number = 2 THEN 7 ELSE number;');
         const page = await open(writePage(command, directory, ['trace', 'check', 'stored.tla', 'stored.steps']));
         assert.match(await text(page.getByRole('option', { selected: true })), /rejected.*announce/);
@@ -51,7 +58,10 @@ describe('other runs', () => {
     test('a plain TLA+ specification gets a timeline of actions', async () => {
         const page = await open(verified('tests/fixtures/book/seats/Seats'));
         assert.equal(await section('Timeline').locator('.lane').count(), 0);
-        assert.deepEqual((await rows().locator('b').allInnerTexts()).map((name) => /\w+/.exec(name)[0]), ['Initial', 'Offer', 'Offer', 'Sell', 'Sell']);
+        assert.deepEqual(
+            (await rows().locator('b').allInnerTexts()).map((name) => /\w+/.exec(name)[0]),
+            ['Initial', 'Offer', 'Offer', 'Sell', 'Sell'],
+        );
         assert.match(await text(section('Source')), /sold' = sold \+ 1/);
         assert.match(await text(section('State')), /sold 1 → 2/);
         assert.match(await text(section('State').locator('.remove')), /ann|bob/);

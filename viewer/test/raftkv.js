@@ -31,15 +31,27 @@ describe('a safety violation in raftkv', () => {
     test('draws each message from its sender to its receiver', async () => {
         const page = await open(file, '#step=1');
         const centre = async (locator, axis, size) => ((box) => box[axis] + box[size] / 2)(await locator.boundingBox());
-        const point = async (lane, step) => [await centre(page.locator('.lane').nth(lane), 'x', 'width'), await centre(rows().nth(step), 'y', 'height')];
-        const lines = await page.locator('.lanes .message.received > path:first-of-type').evaluateAll((paths) =>
-            paths.map((path) => [0, path.getTotalLength()].map((at) => path.getPointAtLength(at).matrixTransform(path.getScreenCTM())).flatMap(({ x, y }) => [x, y])),
-        );
+        const point = async (lane, step) => [
+            await centre(page.locator('.lane').nth(lane), 'x', 'width'),
+            await centre(rows().nth(step), 'y', 'height'),
+        ];
+        const lines = await page
+            .locator('.lanes .message.received > path:first-of-type')
+            .evaluateAll((paths) =>
+                paths.map((path) =>
+                    [0, path.getTotalLength()]
+                        .map((at) => path.getPointAtLength(at).matrixTransform(path.getScreenCTM()))
+                        .flatMap(({ x, y }) => [x, y]),
+                ),
+            );
         const delivered = run.messages.filter(({ received }) => received !== undefined);
         assert.ok(delivered.length >= 4);
         for (const { from, sent, to, received, label } of delivered) {
             const ends = [...(await point(from, sent)), ...(await point(to, received))];
-            assert.ok(lines.some((line) => line.every((coordinate, axis) => Math.abs(coordinate - ends[axis]) < 10)), label);
+            assert.ok(
+                lines.some((line) => line.every((coordinate, axis) => Math.abs(coordinate - ends[axis]) < 10)),
+                label,
+            );
         }
         assert.match(await page.locator('.lanes').textContent(), /vote/i);
         assert.equal(await page.locator('.lanes .fault.crash').count(), 1);
@@ -47,14 +59,18 @@ describe('a safety violation in raftkv', () => {
 
     test('shows the branch that crashed, and the vote that it lost', async () => {
         const page = await open(file);
-        await rows().filter({ has: page.locator('[data-tag=crash]') }).click();
+        await rows()
+            .filter({ has: page.locator('[data-tag=crash]') })
+            .click();
         await page.waitForURL(`**#step=${crash}`);
         assert.match((await section('Source').locator('.taken').allInnerTexts()).join(), /vote := Nobody/);
         assert.match(await text(section('Changes')), /vote [1-3] → 0/);
         const vote = section('State').locator('li.replace', { has: page.getByText('vote', { exact: true }) });
         assert.equal(await text(vote.locator('ins')), '0');
         await screenshot('raftkv-crash');
-        await section('State').getByRole('button', { name: run.lanes[run.steps[crash - 1].lane].name }).click();
+        await section('State')
+            .getByRole('button', { name: run.lanes[run.steps[crash - 1].lane].name })
+            .click();
         assert.equal(await vote.locator('ins').count(), 0);
     });
 
@@ -76,7 +92,15 @@ describe('a safety violation in raftkv', () => {
         const { sent, received } = run.messages.find((message) => message.received !== undefined);
         const page = await open(file, `#step=${received + 1}`);
         const last = run.steps.length;
-        for (const [key, step] of [['ArrowLeft', sent + 1], ['Home', 1], ['ArrowUp', 1], ['ArrowDown', 2], ['End', last], ['k', last - 1], ['f', last]]) {
+        for (const [key, step] of [
+            ['ArrowLeft', sent + 1],
+            ['Home', 1],
+            ['ArrowUp', 1],
+            ['ArrowDown', 2],
+            ['End', last],
+            ['k', last - 1],
+            ['f', last],
+        ]) {
             await page.keyboard.press(key);
             assert.equal(await selectedStep(), step, key);
             assert.equal(await page.getByRole('listbox').getAttribute('aria-activedescendant'), `step-${step}`);
@@ -92,7 +116,10 @@ describe('a safety violation in raftkv', () => {
         const page = await open(file);
         await page.getByText('Processes: all').click();
         await page.getByRole('checkbox', { name: run.lanes[1].name }).check();
-        assert.equal(await rows().count(), run.steps.filter(({ lane }, step) => lane === 1 || step === 0 || step === run.outcome.step).length);
+        assert.equal(
+            await rows().count(),
+            run.steps.filter(({ lane }, step) => lane === 1 || step === 0 || step === run.outcome.step).length,
+        );
         assert.equal(await page.locator('.lane').count(), 1);
         await page.getByRole('button', { name: 'Clear filters' }).click();
 

@@ -1,6 +1,6 @@
 // The scrolling list of steps, with a lane for each process. A run without processes is a timeline of actions.
 
-import { useMemo, useRef } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 
 import type { FilteredRun } from '../run/filter';
 import type { Summaries } from '../run/summary';
@@ -20,6 +20,17 @@ interface Props {
     select: (step: number) => void;
 }
 
+/** A name such as `Server(2)`. If it is too long, the id stays visible. */
+function LaneName({ name }: { name: string }) {
+    const id = /\([^()]{1,5}\)$/.exec(name)?.[0] ?? '';
+    return (
+        <div class="lane-name">
+            <span>{name.slice(0, name.length - id.length)}</span>
+            {id}
+        </div>
+    );
+}
+
 export function Diagram({ view, summaries, step, matches, palette, select }: Props) {
     const { run, rows, columns } = view;
     const scroller = useRef<HTMLDivElement>(null);
@@ -30,10 +41,24 @@ export function Diagram({ view, summaries, step, matches, palette, select }: Pro
     const width = `${textWidth + frame.width}px`;
     const isTimeline = run.lanes.length === 0;
 
+    const selectedX = frame.x(run.step(step).lane);
+    useLayoutEffect(() => {
+        // Scroll sideways to the selected step's lane.
+        const element = scroller.current;
+        if (!element || selectedX === undefined) return;
+        const [left, right] = [selectedX - frame.laneWidth / 2, selectedX + frame.laneWidth / 2];
+        element.scrollLeft = Math.min(left, Math.max(element.scrollLeft, right - (viewportWidth - textWidth)));
+    }, [selectedX, viewportWidth]);
+
     const row = (index: number) => {
         const { lane, label, kind, time } = run.step(index);
         const colour = palette.series(isTimeline ? label : lane);
-        const classes = ['row', matched.has(index) && 'match', run.repeats(index) && 'repeats', kind === 'unchecked' && 'unchecked'];
+        const classes = [
+            'row',
+            matched.has(index) && 'match',
+            run.repeats(index) && 'repeats',
+            kind === 'unchecked' && 'unchecked',
+        ];
         return (
             <div
                 key={index}
@@ -66,9 +91,13 @@ export function Diagram({ view, summaries, step, matches, palette, select }: Pro
                         {isTimeline ? 'Actions' : 'Steps'} and what they change
                     </div>
                     {columns.map((lane) => (
-                        <div class="lane" title={run.laneName(lane)} style={{ width: `${frame.laneWidth}px`, color: palette.series(lane) }}>
+                        <div
+                            class="lane"
+                            title={run.laneName(lane)}
+                            style={{ width: `${frame.laneWidth}px`, color: palette.series(lane) }}
+                        >
                             {run.lanes[lane]?.group && <small>{run.lanes[lane].group}</small>}
-                            {run.laneName(lane)}
+                            <LaneName name={run.laneName(lane) ?? ''} />
                         </div>
                     ))}
                 </div>
@@ -83,7 +112,13 @@ export function Diagram({ view, summaries, step, matches, palette, select }: Pro
                         >
                             {frame.steps.map(row)}
                         </div>
-                        <svg class="lanes" aria-hidden="true" width={frame.width} height={frame.height} style={{ left: `${textWidth}px` }}>
+                        <svg
+                            class="lanes"
+                            aria-hidden="true"
+                            width={frame.width}
+                            height={frame.height}
+                            style={{ left: `${textWidth}px` }}
+                        >
                             <Lanes frame={frame} palette={palette} selected={step} />
                         </svg>
                     </div>

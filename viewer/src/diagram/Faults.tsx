@@ -34,12 +34,21 @@ function Band({ fault, frame, palette }: { fault: Fault; frame: Frame; palette: 
         <g class={`fault ${['crash', 'partition'].includes(kind) ? kind : 'other'}`} fill={colour}>
             <title>{printable(text)}</title>
             {centres.map((x) => (
-                <rect x={x - half} y={top} width={2 * half} height={height} rx={kind === 'partition' ? 0 : 5} fill-opacity={0.16} />
+                <rect
+                    x={x - half}
+                    y={top}
+                    width={2 * half}
+                    height={height}
+                    rx={kind === 'partition' ? 0 : 5}
+                    fill-opacity={0.16}
+                />
             ))}
             {walls.map((x) => (
                 <path d={`M${x} ${top}v${height}`} stroke={colour} stroke-width={2} stroke-dasharray="7 4" />
             ))}
-            {kind === 'crash' && frame.overlaps(start, start) && centres.map((x) => <Bolt x={x} y={frame.y(start)} colour={colour} />)}
+            {kind === 'crash' &&
+                frame.overlaps(start, start) &&
+                centres.map((x) => <Bolt x={x} y={frame.y(start)} colour={colour} />)}
         </g>
     );
 }

@@ -17,15 +17,27 @@ export function Lanes({ frame, palette, selected }: { frame: Frame; palette: Pal
         const isHollow = kind !== undefined && !isFailure;
         return (
             <g stroke={colour} stroke-width={1.5}>
-                <circle cx={x} cy={y} r={isFailure ? 9 : index === selected ? 7 : 5} fill={isHollow ? palette.background : colour} />
-                {isFailure && <path d={`M${x - 4} ${y - 4}l8 8m0 -8l-8 8`} stroke={palette.background} stroke-width={2} />}
+                <circle
+                    cx={x}
+                    cy={y}
+                    r={isFailure ? 9 : index === selected ? 7 : 5}
+                    fill={isHollow ? palette.background : colour}
+                />
+                {isFailure && (
+                    <path d={`M${x - 4} ${y - 4}l8 8m0 -8l-8 8`} stroke={palette.background} stroke-width={2} />
+                )}
             </g>
         );
     };
     return (
         <g font-family={MONOSPACE} font-size={11}>
             {columns.map((lane) => (
-                <path d={`M${frame.x(lane) ?? 0} 0v${frame.height}`} stroke={palette.series(lane)} stroke-opacity={0.35} stroke-width={2} />
+                <path
+                    d={`M${frame.x(lane) ?? 0} 0v${frame.height}`}
+                    stroke={palette.series(lane)}
+                    stroke-opacity={0.35}
+                    stroke-width={2}
+                />
             ))}
             <Faults frame={frame} palette={palette} />
             <Messages frame={frame} palette={palette} selected={selected} />

@@ -13,12 +13,24 @@ export function Legend({ run, palette }: { run: Run; palette: Palette }) {
     const entries = useMemo(() => {
         const { messages, faults } = run;
         const arrow = (fate: Arrow['fate'], colour: string) => (
-            <Line arrow={{ fate, message: { label: '' }, from: { x: 0, y: 12 }, to: { x: 24, y: 12 } }} colour={colour} width={1.3} />
+            <Line
+                arrow={{ fate, message: { label: '' }, from: { x: 0, y: 12 }, to: { x: 24, y: 12 } }}
+                colour={colour}
+                width={1.3}
+            />
         );
         const band = <rect x={8} y={3} width={18} height={18} fill={palette.warning} fill-opacity={0.3} />;
         const all: [boolean, ComponentChildren, string][] = [
-            [messages.some(({ received }) => received !== undefined), arrow('received', palette.text), 'message, from send to receive'],
-            [messages.some(({ received, lost }) => (received ?? lost) === undefined), arrow('pending', palette.text), 'not received'],
+            [
+                messages.some(({ received }) => received !== undefined),
+                arrow('received', palette.text),
+                'message, from send to receive',
+            ],
+            [
+                messages.some(({ received, lost }) => (received ?? lost) === undefined),
+                arrow('pending', palette.text),
+                'not received',
+            ],
             [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost'],
             [faults.some(({ kind }) => kind === 'crash'), <Bolt x={20} y={12} colour={palette.danger} />, 'crash'],
             [faults.some(({ kind }) => kind !== 'crash'), band, 'partition or other fault'],

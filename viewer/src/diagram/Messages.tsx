@@ -8,7 +8,8 @@ import type { Frame } from './geometry';
 /** Draws the messages in a frame, and emphasizes those that the step `selected` sends or receives. */
 export function Messages({ frame, palette, selected }: { frame: Frame; palette: Palette; selected?: number }) {
     const arrows = layOutArrows(frame);
-    const isSelected = ({ message }: Arrow) => selected !== undefined && [message.sent, message.received, message.lost].includes(selected);
+    const isSelected = ({ message }: Arrow) =>
+        selected !== undefined && [message.sent, message.received, message.lost].includes(selected);
     const colour = ({ fate, message }: Arrow) => (fate === 'lost' ? palette.danger : palette.series(message.from));
     return (
         <>
@@ -46,11 +47,18 @@ export function Line({ arrow, colour, width }: { arrow: Arrow; colour: string; w
     const { from, to, bend, fate, message } = arrow;
     const tail = bend ?? from;
     const angle = Math.round((Math.atan2(to.y - tail.y, to.x - tail.x) * 180) / Math.PI);
-    const [start, control, end] = [from, tail, to].map(({ x, y }) => `${x.toFixed(1)} ${y.toFixed(1)}`) as [string, string, string];
+    const [start, control, end] = [from, tail, to].map(({ x, y }) => `${x.toFixed(1)} ${y.toFixed(1)}`) as [
+        string,
+        string,
+        string,
+    ];
     return (
         <g class={`message ${fate}`} stroke={colour} stroke-width={width} fill="none">
             <title>{printable(message.label)}</title>
-            <path d={`M${start}${bend ? `Q${control} ` : 'L'}${end}`} stroke-dasharray={fate === 'received' ? undefined : '4 4'} />
+            <path
+                d={`M${start}${bend ? `Q${control} ` : 'L'}${end}`}
+                stroke-dasharray={fate === 'received' ? undefined : '4 4'}
+            />
             <path
                 d={HEADS[fate]}
                 transform={`translate(${end}) rotate(${fate === 'lost' ? 0 : angle})`}

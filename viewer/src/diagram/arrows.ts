@@ -62,12 +62,14 @@ function place(frame: Frame, message: Message): Arrow | undefined {
     if (toX === undefined || end === undefined || end === sent) {
         // The arrow stays in the sender's row, and stops short of the recipient's lane unless it arrives at once.
         const isDirected = toX !== undefined && toX !== fromX;
-        if (isDirected && fate === 'received') return { message, fate, from, to: approach(from, { x: toX, y: from.y }, 2) };
+        if (isDirected && fate === 'received')
+            return { message, fate, from, to: approach(from, { x: toX, y: from.y }, 2) };
         const x = isDirected ? toX - Math.sign(toX - fromX) * 16 : fromX + inward(fromX) * stub;
-        return { message, fate, from, to: { x, y: from.y + ROW_HEIGHT * 0.42 } };
+        return { message, fate, from, to: { x, y: from.y + ROW_HEIGHT * 0.36 } };
     }
     const to = { x: toX, y: frame.y(end) };
-    if (toX !== fromX) return { message, fate, ...clip(frame, from, approach(from, to, fate === 'lost' ? 18 : NODE_RADIUS)) };
+    if (toX !== fromX)
+        return { message, fate, ...clip(frame, from, approach(from, to, fate === 'lost' ? 18 : NODE_RADIUS)) };
     [from.y, to.y] = [frame.clamp(from.y), frame.clamp(to.y)];
     const bend = { x: toX - inward(toX) * stub * 1.5, y: (from.y + to.y) / 2 };
     return { message, fate, from, bend, to: approach(bend, to, NODE_RADIUS) };
@@ -87,16 +89,19 @@ function clip(frame: Frame, from: Point, to: Point): { from: Point; to: Point } 
 
 /**
  * Labels a delivered message in the row that receives it, and any other in the row that sends it. A row has room for one
- * label of each kind on each side of its step; that label counts the messages that have other labels.
+ * label on each side of its step. A received message comes first, and a label counts the others of its kind.
  */
 function label(frame: Frame, arrows: Arrow[]): void {
     const slots = new Map<string, { arrow: Arrow; at: Point; side: number; labels: Set<string> }>();
     for (const arrow of arrows) {
         const { message, from, to } = arrow;
-        const isAtEnd = frame.x(message.from) === undefined || (message.received !== undefined && frame.x(message.to) !== undefined);
+        const isAtEnd =
+            frame.x(message.from) === undefined ||
+            (message.received !== undefined && frame.x(message.to) !== undefined);
         const step = isAtEnd ? (message.received ?? message.lost) : message.sent;
         const x = frame.x(isAtEnd ? message.to : message.from);
-        if (step === undefined || x === undefined || !frame.view.showsStep(step) || !frame.overlaps(step, step)) continue;
+        if (step === undefined || x === undefined || !frame.view.showsStep(step) || !frame.overlaps(step, step))
+            continue;
         const side = arrow.bend ? (x > frame.width / 2 ? -1 : 1) : Math.sign((isAtEnd ? from.x : to.x) - x) || 1;
         const key = `${step} ${side} ${String(isAtEnd)}`;
         const at = { x: x + side * LABEL_GAP, y: frame.y(step) + 4 };
@@ -108,8 +113,8 @@ function label(frame: Frame, arrows: Arrow[]): void {
         const more = labels.size > 1 ? ` +${labels.size - 1}` : '';
         const room = Math.floor((side > 0 ? frame.width - at.x : at.x) / CHARACTER_WIDTH) - more.length;
         const text = shorten(printable(arrow.message.label), Math.min(room, 60)) + more;
-        const isCrowded = key.endsWith('false') && slots.has(key.replace('false', 'true'));
-        const y = isCrowded ? at.y + 14 : key.endsWith('false') ? at.y - 6 : at.y;
+        if (key.endsWith('false') && slots.has(key.replace('false', 'true'))) continue;
+        const y = key.endsWith('false') ? at.y - 6 : at.y;
         arrow.label = { x: at.x, y, text, anchor: side > 0 ? 'start' : 'end' };
     }
 }

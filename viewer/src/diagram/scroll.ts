@@ -34,7 +34,8 @@ export function useWindow(scroller: RefObject<HTMLElement>, rowCount: number, se
     useLayoutEffect(() => {
         const element = scroller.current;
         if (!element) return undefined;
-        const measure = () => setSize([element.clientWidth, Math.max(ROW_HEIGHT, element.clientHeight - HEADING_HEIGHT)]);
+        const measure = () =>
+            setSize([element.clientWidth, Math.max(ROW_HEIGHT, element.clientHeight - HEADING_HEIGHT)]);
         const follow = () => setScrollTop(element.scrollTop);
         const observer = new ResizeObserver(measure);
         observer.observe(element);

@@ -14,7 +14,17 @@ const MAX_SVG_ROWS = 1000;
 const MAX_MERMAID_ROWS = 400;
 const MAX_MERMAID_LENGTH = 50_000;
 
-export function ExportButtons({ view, summaries, step, palette }: { view: FilteredRun; summaries: Summaries; step: number; palette: Palette }) {
+export function ExportButtons({
+    view,
+    summaries,
+    step,
+    palette,
+}: {
+    view: FilteredRun;
+    summaries: Summaries;
+    step: number;
+    palette: Palette;
+}) {
     const [notice, setNotice] = useState('');
     const { rows, run } = view;
     const around = (count: number): [number, number] => {
@@ -22,9 +32,14 @@ export function ExportButtons({ view, summaries, step, palette }: { view: Filter
         return [first, Math.min(rows.length, first + count)];
     };
     const offer = ([first, end]: [number, number], extension: string, type: string, text: string) => {
-        const stem = run.document.title.replace(/^.*[/\\]|\.tla$/g, '').replace(/[^\w-]+/g, '-').slice(0, 60);
+        const stem = run.document.title
+            .replace(/^.*[/\\]|\.tla$/g, '')
+            .replace(/[^\w-]+/g, '-')
+            .slice(0, 60);
         save(`${stem || 'run'}.${extension}`, type, text);
-        setNotice(end - first < rows.length ? `Exported steps ${(rows[first] ?? 0) + 1} to ${(rows[end - 1] ?? 0) + 1}.` : '');
+        setNotice(
+            end - first < rows.length ? `Exported steps ${(rows[first] ?? 0) + 1} to ${(rows[end - 1] ?? 0) + 1}.` : '',
+        );
     };
     const exportSvg = () => {
         const range = around(MAX_SVG_ROWS);

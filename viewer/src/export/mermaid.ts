@@ -25,7 +25,10 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
     const { run, columns } = view;
     const participant = (lane: number | undefined) => (view.column(lane) === undefined ? undefined : `p${lane ?? 0}`);
     const everyone = [...new Set([columns[0], columns.at(-1)])].map(participant).join(',');
-    const lines = ['sequenceDiagram', ...columns.map((lane) => `participant p${lane} as ${escape(run.laneName(lane) ?? '')}`)];
+    const lines = [
+        'sequenceDiagram',
+        ...columns.map((lane) => `participant p${lane} as ${escape(run.laneName(lane) ?? '')}`),
+    ];
     let isInCycle = false;
     for (const step of steps) {
         if (run.repeats(step) && !isInCycle) lines.push('loop forever');
@@ -44,7 +47,8 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
         const note = `Note over ${participant(run.step(step).lane) ?? everyone}: ${step + 1}. ${escape(headline(summary))}`;
         lines.push(...arriving, note, ...leaving);
         for (const { text, start } of run.faultsAt(step)) {
-            if (text !== summary.name) lines.push(`Note over ${everyone}: ${start === step ? '' : 'end of '}${escape(text)}`);
+            if (text !== summary.name)
+                lines.push(`Note over ${everyone}: ${start === step ? '' : 'end of '}${escape(text)}`);
         }
     }
     if (isInCycle) lines.push('end');

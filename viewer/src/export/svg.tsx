@@ -12,7 +12,12 @@ import type { Palette } from '../shell/theme';
 const MARGIN = 16;
 const TOP = 72;
 
-export function toSvg(view: FilteredRun, summaries: Summaries, [first, end]: [number, number], palette: Palette): string {
+export function toSvg(
+    view: FilteredRun,
+    summaries: Summaries,
+    [first, end]: [number, number],
+    palette: Palette,
+): string {
     const { run, columns } = view;
     const frame = new Frame(view, first, end, laneWidth(view, 480));
     const textLeft = MARGIN + (String(run.steps.length).length + 2) * CHARACTER_WIDTH + 12;
@@ -28,10 +33,14 @@ export function toSvg(view: FilteredRun, summaries: Summaries, [first, end]: [nu
         const { lane, label } = run.step(index);
         const y = frame.y(index);
         const colour = palette.series(run.lanes.length > 0 ? lane : label);
-        const tint = run.repeats(index) ? palette.cycle : summary.tags.length > 0 && !summary.tags.includes('unchecked') && palette.danger;
+        const tint = run.repeats(index)
+            ? palette.cycle
+            : summary.tags.length > 0 && !summary.tags.includes('unchecked') && palette.danger;
         return (
             <g>
-                {tint && <rect y={y - ROW_HEIGHT / 2} width={width} height={ROW_HEIGHT} fill={tint} fill-opacity={0.08} />}
+                {tint && (
+                    <rect y={y - ROW_HEIGHT / 2} width={width} height={ROW_HEIGHT} fill={tint} fill-opacity={0.08} />
+                )}
                 <text x={textLeft - 20} y={y + 4} text-anchor="end" fill={palette.muted}>
                     {index + 1}
                 </text>
@@ -48,14 +57,33 @@ export function toSvg(view: FilteredRun, summaries: Summaries, [first, end]: [nu
 
     const container = document.createElement('div');
     render(
-        <svg width={width} height={height} viewBox={`0 0 ${width} ${height}`} role="img" font-family={MONOSPACE} font-size={11}>
+        <svg
+            width={width}
+            height={height}
+            viewBox={`0 0 ${width} ${height}`}
+            role="img"
+            font-family={MONOSPACE}
+            font-size={11}
+        >
             <title>{title}</title>
             <rect width={width} height={height} rx={8} fill={palette.background} />
-            <text x={MARGIN} y={30} font-size={15} font-weight="bold" fill={run.hasFailed ? palette.danger : palette.text}>
+            <text
+                x={MARGIN}
+                y={30}
+                font-size={15}
+                font-weight="bold"
+                fill={run.hasFailed ? palette.danger : palette.text}
+            >
                 {fit(title, ((width - 2 * MARGIN) * 11) / 15)}
             </text>
             {columns.map((lane) => (
-                <text x={lanesLeft + (frame.x(lane) ?? 0)} y={TOP - 10} text-anchor="middle" font-weight="bold" fill={palette.series(lane)}>
+                <text
+                    x={lanesLeft + (frame.x(lane) ?? 0)}
+                    y={TOP - 10}
+                    text-anchor="middle"
+                    font-weight="bold"
+                    fill={palette.series(lane)}
+                >
                     {fit(run.laneName(lane) ?? '', frame.laneWidth)}
                 </text>
             ))}

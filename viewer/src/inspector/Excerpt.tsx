@@ -33,7 +33,8 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     const lines = sources.lines(source);
     const shown = new Set<number>();
     for (const [first, last] of [...ranges, ...unfolded]) {
-        for (let line = Math.max(1, first); line <= Math.min(last, lines.length, first + MAX_RANGE_LINES); line += 1) shown.add(line);
+        for (let line = Math.max(1, first); line <= Math.min(last, lines.length, first + MAX_RANGE_LINES); line += 1)
+            shown.add(line);
     }
     const numbers = [...shown].sort((a, b) => a - b);
     const text = (line: number) => lines[line - 1] ?? '';
@@ -47,12 +48,17 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
 
     const row = (line: number, position: number) => {
         const covering = markers.filter(({ span }) => span[0] === source && span[1] <= line && line <= span[3]);
-        const kind = ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
+        const kind =
+            ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
         const notes = new Set(covering.flatMap(({ span, note }) => (note && span[1] === line ? [note] : [])));
         const skipped = line - (numbers[position - 1] ?? line - 1) - 1;
         return (
             <>
-                {skipped > 0 && <div class="fold">{unfold([line - skipped, line], `⋯ ${skipped} ${skipped === 1 ? 'line' : 'lines'}`)}</div>}
+                {skipped > 0 && (
+                    <div class="fold">
+                        {unfold([line - skipped, line], `⋯ ${skipped} ${skipped === 1 ? 'line' : 'lines'}`)}
+                    </div>
+                )}
                 <div class={`code ${kind}`}>
                     <span class="number">{line}</span>
                     <code>

@@ -21,7 +21,15 @@ const KINDS = new Map([
     ['unchecked', 'This step was recorded after the mismatch, and was not checked.'],
 ]);
 
-export function Inspector({ view, step: index, select }: { view: FilteredRun; step: number; select: (step: number) => void }) {
+export function Inspector({
+    view,
+    step: index,
+    select,
+}: {
+    view: FilteredRun;
+    step: number;
+    select: (step: number) => void;
+}) {
     const { run } = view;
     const cursor = useMemo(() => run.cursor(), [run]);
     const edits = byRelevance(run, cursor.edits(index)).filter(({ variable }) => view.showsVariable(variable));
@@ -59,7 +67,11 @@ export function Inspector({ view, step: index, select }: { view: FilteredRun; st
             {edits.length > 0 && (
                 <Section title="Changes">
                     <ul class="tree">
-                        <Limited count={edits.length} item={(position) => edits[position] && <Change run={run} edit={edits[position]} />} batch={12} />
+                        <Limited
+                            count={edits.length}
+                            item={(position) => edits[position] && <Change run={run} edit={edits[position]} />}
+                            batch={12}
+                        />
                     </ul>
                 </Section>
             )}

@@ -14,7 +14,10 @@ interface Props {
 export function Limited({ count, item, batch = 50, pinned = [] }: Props) {
     const [limit, setLimit] = useState(batch);
     const positions = Array.from({ length: Math.min(count, limit) }, (_, position) => position);
-    const extra = [...pinned].filter((position) => position >= limit && position < count).sort((a, b) => a - b).slice(0, batch);
+    const extra = [...pinned]
+        .filter((position) => position >= limit && position < count)
+        .sort((a, b) => a - b)
+        .slice(0, batch);
     const hidden = count - positions.length - extra.length;
     return (
         <>

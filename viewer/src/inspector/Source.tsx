@@ -44,11 +44,13 @@ function markersOf(sources: Sources, step: Step): Marker[] {
     });
     const markers = branches.map((branch): Marker => {
         // The span of a `with` is its binding, which excludes no code.
-        const isInside = ({ span, note }: typeof branch) => !note.startsWith('with ') && contains(branch.span, span) && !contains(span, branch.span);
+        const isInside = ({ span, note }: typeof branch) =>
+            !note.startsWith('with ') && contains(branch.span, span) && !contains(span, branch.span);
         return { ...branch, kind: branches.some(isInside) ? 'entered' : 'taken' };
     });
     const culprit = sources.span(step.span);
-    if (culprit) markers.push({ span: culprit, kind: 'culprit', note: step.kind === 'failed' ? 'failed here' : 'blocked here' });
+    if (culprit)
+        markers.push({ span: culprit, kind: 'culprit', note: step.kind === 'failed' ? 'failed here' : 'blocked here' });
     return markers;
 }
 

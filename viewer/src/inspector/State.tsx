@@ -11,7 +11,7 @@ import { Tree } from './Tree';
 export function State({ view, cursor }: { view: FilteredRun; cursor: Cursor }) {
     const { run } = view;
     const groups = useMemo(() => {
-        const byLane = new Map<number | undefined, number[]>([undefined, ...view.columns].map((lane) => [lane, []]));
+        const byLane = new Map<number | undefined, number[]>([undefined, ...view.lanes].map((lane) => [lane, []]));
         for (const [variable, { lane }] of run.variables.entries()) {
             if (view.showsVariable(variable)) byLane.get(lane)?.push(variable);
         }
@@ -19,7 +19,12 @@ export function State({ view, cursor }: { view: FilteredRun; cursor: Cursor }) {
     }, [run, view]);
     const marks = cursor.marks().children;
     const tree = (variable: number) => (
-        <Tree key={variable} name={run.variables[variable]?.name ?? ''} value={cursor.state[variable]} marks={marks.get(variable)} />
+        <Tree
+            key={variable}
+            name={run.variables[variable]?.name ?? ''}
+            value={cursor.state[variable]}
+            marks={marks.get(variable)}
+        />
     );
     const group = (position: number) => {
         const [lane, variables = []] = groups[position] ?? [];
@@ -31,7 +36,9 @@ export function State({ view, cursor }: { view: FilteredRun; cursor: Cursor }) {
             </Group>
         );
     };
-    const changed = groups.flatMap(([, variables], position) => (variables.some((variable) => marks.has(variable)) ? [position] : []));
+    const changed = groups.flatMap(([, variables], position) =>
+        variables.some((variable) => marks.has(variable)) ? [position] : [],
+    );
     return (
         <ul class="tree">
             <Limited count={groups.length} item={group} pinned={changed} />

@@ -25,7 +25,8 @@ export function Traffic({ run, step, select }: { run: Run; step: number; select:
         const peer = run.laneName(isSent ? message.to : message.from);
         return (
             <li>
-                {isSent ? 'Sends' : message.received === step ? 'Receives' : 'Loses'} <code>{printable(message.label)}</code>
+                {isSent ? 'Sends' : message.received === step ? 'Receives' : 'Loses'}{' '}
+                <code>{printable(message.label)}</code>
                 {peer !== undefined && ` ${isSent ? 'to' : 'from'} ${peer}`} ({otherEnd(message)})
                 {message.value !== undefined && (
                     <ul class="tree">

@@ -23,7 +23,8 @@ export function Tree({ name, value, marks, isOpen }: Props) {
     const text = value === undefined ? 'unknown' : format(value, PREVIEW_LENGTH);
     const count = items(value)?.length;
     const hasChangedParts = !!marks && marks.children.size + marks.removed.length > 0;
-    const canOpen = hasChangedParts || (count === undefined ? text.length >= PREVIEW_LENGTH : text.length > INLINE_LENGTH);
+    const canOpen =
+        hasChangedParts || (count === undefined ? text.length >= PREVIEW_LENGTH : text.length > INLINE_LENGTH);
     const isExpanded = canOpen && (choice ?? (hasChangedParts || !!isOpen));
     const Value = marks?.action ? 'ins' : 'span';
     const line = (
@@ -46,7 +47,9 @@ export function Tree({ name, value, marks, isOpen }: Props) {
             ) : (
                 <div class="line">{line}</div>
             )}
-            {isExpanded && value !== undefined && (count === undefined ? <pre>{format(value)}</pre> : <Parts value={value} marks={marks} />)}
+            {isExpanded &&
+                value !== undefined &&
+                (count === undefined ? <pre>{format(value)}</pre> : <Parts value={value} marks={marks} />)}
         </li>
     );
 }
@@ -54,7 +57,14 @@ export function Tree({ name, value, marks, isOpen }: Props) {
 function Parts({ value, marks }: { value: Value; marks?: Marks }) {
     const part = (position: number) => {
         const name = isSet(value) ? '' : selector(value, position).replace(/^\./, '');
-        return <Tree key={name || position} name={name} value={child(value, position)} marks={marks?.children.get(position)} />;
+        return (
+            <Tree
+                key={name || position}
+                name={name}
+                value={child(value, position)}
+                marks={marks?.children.get(position)}
+            />
+        );
     };
     const removed = (position: number) => {
         const item = marks?.removed[position] ?? '';
@@ -62,7 +72,8 @@ function Parts({ value, marks }: { value: Value; marks?: Marks }) {
         return (
             <li class="remove">
                 <div class="line">
-                    {key !== undefined && <span class="name">{keySelector(key).replace(/^\./, '')}</span>} <del>{format(old, PREVIEW_LENGTH)}</del>
+                    {key !== undefined && <span class="name">{keySelector(key).replace(/^\./, '')}</span>} −{' '}
+                    <del>{format(old, PREVIEW_LENGTH)}</del>
                 </div>
             </li>
         );
@@ -83,5 +94,7 @@ function shape(value: Value | undefined): string {
             ? ['record', 'field']
             : ['function', 'key']
         : [isSet(value) ? 'set' : 'sequence', 'element'];
-    return count === 0 ? `empty ${kind}` : `${kind} with ${count.toLocaleString('en')} ${part}${count === 1 ? '' : 's'}`;
+    return count === 0
+        ? `empty ${kind}`
+        : `${kind} with ${count.toLocaleString('en')} ${part}${count === 1 ? '' : 's'}`;
 }

@@ -13,7 +13,8 @@ export function Verdict({ run }: { run: Run }) {
     const cycle = run.cycleText();
     const culprit = sources.span(explanation.findLast(({ span }) => span !== undefined)?.span);
     // The step's own source already shows a failed statement.
-    const definition = outcome.span === run.step(run.finalStep).span ? culprit : (sources.span(outcome.span) ?? culprit);
+    const definition =
+        outcome.span === run.step(run.finalStep).span ? culprit : (sources.span(outcome.span) ?? culprit);
     if (details.length + explanation.length === 0 && !cycle && !definition) return null;
     const markers: Marker[] = culprit ? [{ span: culprit, kind: 'culprit' }] : [];
     let first = definition?.[1] ?? 0;
@@ -25,7 +26,14 @@ export function Verdict({ run }: { run: Run }) {
                     <b>{outcome.summary}</b>
                 </p>
                 {cycle && <p>{cycle}</p>}
-                {definition && <Excerpt sources={sources} source={definition[0]} ranges={[[first, definition[3]]]} markers={markers} />}
+                {definition && (
+                    <Excerpt
+                        sources={sources}
+                        source={definition[0]}
+                        ranges={[[first, definition[3]]]}
+                        markers={markers}
+                    />
+                )}
                 {explanation.length > 0 && (
                     <ol class="conjuncts" aria-label="From the invariant to its false part">
                         {explanation.map(({ text, holds, bindings = [] }) => (

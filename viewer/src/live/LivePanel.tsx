@@ -10,7 +10,17 @@ import type { Palette } from '../shell/theme';
 import { Evaluator } from './Evaluator';
 import type { Session } from './session';
 
-export function LivePanel({ run, step, session, palette }: { run: Run; step: number; session: Session; palette: Palette }) {
+export function LivePanel({
+    run,
+    step,
+    session,
+    palette,
+}: {
+    run: Run;
+    step: number;
+    session: Session;
+    palette: Palette;
+}) {
     const { choices = [], moreChoices, diagnostics, notice } = session.live;
     const cursor = useMemo(() => run.cursor(), [run]);
     const last = run.steps.length - 1;

@@ -34,7 +34,8 @@ async function call<T>(request: object): Promise<T | { error: string }> {
 
 /** Returns the session of a live run, or `undefined` for a saved one, which never uses the network. */
 export function useSession(run: Run, replace: (run: Run) => void): Session | undefined {
-    const { live } = run.document;
+    // The reader may have saved a live page as a file.
+    const live = location.protocol === 'file:' ? undefined : run.document.live;
     const [problem, setProblem] = useState<string>();
     const revision = useRef(live?.revision);
 

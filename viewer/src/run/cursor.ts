@@ -95,7 +95,9 @@ export class Cursor {
             const [, , at, remove, insert] = change;
             const kept = [...marks.children].filter(([position]) => position < at || position >= at + remove);
             const shift = insert.length - remove;
-            marks.children = new Map(kept.map(([position, part]) => [position < at ? position : position + shift, part]));
+            marks.children = new Map(
+                kept.map(([position, part]) => [position < at ? position : position + shift, part]),
+            );
             for (const offset of insert.keys()) marks.children.set(at + offset, { ...unmarked(), action: 'insert' });
             for (const item of removed) if (item !== undefined) marks.removed.push(item);
         }
@@ -142,7 +144,8 @@ export class Cursor {
     }
 
     private undo(length: number): void {
-        for (const { array, at, inserted, removed } of this.log.splice(length).reverse()) splice(array, at, inserted, removed);
+        for (const { array, at, inserted, removed } of this.log.splice(length).reverse())
+            splice(array, at, inserted, removed);
     }
 }
 

@@ -23,7 +23,8 @@ export interface RunDocument {
 /** A range of source text. Lines and columns start at 1, columns count code points, and the end is exclusive. */
 export type Span = [source: number, line: number, column: number, endLine: number, endColumn: number];
 
-export type Value = boolean | number | string | Value[] | { set: Value[] } | { map: Pair[] } | { model: string } | { text: string };
+export type Value =
+    boolean | number | string | Value[] | { set: Value[] } | { map: Pair[] } | { model: string } | { text: string };
 export type Pair = [key: Value, value: Value];
 
 /** The replacement of a part of a variable, or a splice of a collection. A path consists of positions, not of keys. */

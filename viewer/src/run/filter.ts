@@ -13,11 +13,24 @@ function known(names: string[], items: { name: string }[]): Set<string> {
     return new Set(names.filter((name) => items.some((item) => item.name === name)));
 }
 
+/** With more lanes than this, the processes that take no part in the run have none. */
+const MAX_IDLE_LANES = 6;
+
+function defaultLanes({ lanes, steps, messages, faults }: Run): (lane: number) => boolean {
+    if (lanes.length <= MAX_IDLE_LANES || steps.length <= 1) return () => true;
+    const active = new Set(faults.flatMap((fault): (number | undefined)[] => fault.lanes ?? []));
+    for (const { lane } of steps) active.add(lane);
+    for (const { to } of messages) active.add(to);
+    return (lane) => active.has(lane);
+}
+
 export class FilteredRun {
     /** The step in each row. */
     readonly rows: number[] = [];
     /** The lane in each column. */
     readonly columns: number[];
+    /** The lanes that pass the filter, including the idle ones that have no column. */
+    readonly lanes: number[];
     private readonly columnOfLane: Map<number, number>;
     private readonly rowOfStep: Float64Array;
     private readonly variableNames: Set<string>;
@@ -28,12 +41,17 @@ export class FilteredRun {
     ) {
         const processes = known(filter.processes, run.lanes);
         this.variableNames = known(filter.variables, run.variables);
-        this.columns = run.lanes.flatMap(({ name }, lane) => (processes.size === 0 || processes.has(name) ? [lane] : []));
+        const isShownByDefault = defaultLanes(run);
+        this.columns = run.lanes.flatMap(({ name }, lane) =>
+            (processes.size > 0 ? processes.has(name) : isShownByDefault(lane)) ? [lane] : [],
+        );
+        this.lanes = processes.size > 0 ? this.columns : [...run.lanes.keys()];
         this.columnOfLane = new Map(this.columns.map((lane, column) => [lane, column]));
         this.rowOfStep = new Float64Array(run.steps.length);
         for (const [index, { lane, changes }] of run.steps.entries()) {
             const hasLane = lane === undefined || this.columnOfLane.has(lane);
-            const hasVariable = this.variableNames.size === 0 || changes?.some(([variable]) => this.showsVariable(variable));
+            const hasVariable =
+                this.variableNames.size === 0 || changes?.some(([variable]) => this.showsVariable(variable));
             const isShown = index === 0 || (index === run.finalStep && run.hasFailed) || (hasLane && hasVariable);
             this.rowOfStep[index] = isShown ? this.rows.push(index) - 1 : this.rows.length - 0.5;
         }

@@ -21,7 +21,9 @@ export class Run {
 
     constructor(readonly document: RunDocument) {
         if (document.format !== 'mpcal-run' || document.version !== 1) {
-            throw new Error(`expected version 1 of the format mpcal-run, found version ${document.version} of ${document.format}`);
+            throw new Error(
+                `expected version 1 of the format mpcal-run, found version ${document.version} of ${document.format}`,
+            );
         }
         this.steps = document.steps ?? [];
         this.lanes = document.lanes ?? [];

@@ -33,7 +33,9 @@ export class Sources {
      */
     caption(step: Step): string | undefined {
         const body = this.body(step);
-        const id = step.branches?.find(({ text, span }) => text.startsWith('either') && contains(body, this.span(span)))?.span;
+        const id = step.branches?.find(
+            ({ text, span }) => text.startsWith('either') && contains(body, this.span(span)),
+        )?.span;
         if (id === undefined) return undefined;
         if (!this.comments.has(id)) this.comments.set(id, this.openingComment(id));
         return this.comments.get(id);
@@ -43,7 +45,9 @@ export class Sources {
     definition([source, line]: Span): { line: number; heading: string } | undefined {
         const lines = this.lines(source);
         for (let number = line; number > 0; number -= 1) {
-            const heading = /^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.exec(lines[number - 1] ?? '')?.[1];
+            const heading = /^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.exec(
+                lines[number - 1] ?? '',
+            )?.[1];
             if (heading) return { line: number, heading };
         }
         return undefined;

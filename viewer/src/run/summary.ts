@@ -75,7 +75,12 @@ export class Summaries {
         if (cached) return cached;
         const { run } = this.view;
         const edits = this.cursor.edits(index).filter(({ variable }) => this.view.showsVariable(variable));
-        const summary = summarize(run, run.step(index), edits);
+        // The arrows already show the changes to channels.
+        const hasArrows = !this.view.filtersVariables && run.messagesAt(index).length > 0;
+        const own = edits.filter(
+            ({ variable }) => !hasArrows || !run.channels.has(run.variables[variable]?.name ?? ''),
+        );
+        const summary = summarize(run, run.step(index), own.length > 0 ? own : edits);
         for (const { kind, start } of run.faultsAt(index)) {
             const tag = kind === 'other' ? 'fault' : kind;
             if (start === index && !summary.tags.includes(tag)) summary.tags.push(tag);
@@ -90,5 +95,7 @@ export class Summaries {
 
 /** Returns the first line of a summary as plain text. */
 export function headline({ process, name, caption, tags }: Summary): string {
-    return [process, name + (caption ? `: ${caption}` : ''), ...tags.map((tag) => `(${tag})`)].filter(Boolean).join(' ');
+    return [process, name + (caption ? `: ${caption}` : ''), ...tags.map((tag) => `(${tag})`)]
+        .filter(Boolean)
+        .join(' ');
 }

@@ -55,11 +55,29 @@ export function App({ initial }: { initial: Run }) {
                 <button onClick={toggle}>{isDark ? 'Light theme' : 'Dark theme'}</button>
                 {hasSteps && <button onClick={showHelp}>Keys</button>}
             </Header>
-            {hasSteps && <Toolbar view={view} step={step} selection={selection} matches={matches} searchBox={searchBox} update={update} />}
+            {hasSteps && (
+                <Toolbar
+                    view={view}
+                    step={step}
+                    selection={selection}
+                    matches={matches}
+                    searchBox={searchBox}
+                    update={update}
+                />
+            )}
             <main>
                 {(hasSteps || session) && (
                     <div class="run">
-                        {hasSteps && <Diagram view={view} summaries={summaries} step={step} matches={matches} palette={palette} select={select} />}
+                        {hasSteps && (
+                            <Diagram
+                                view={view}
+                                summaries={summaries}
+                                step={step}
+                                matches={matches}
+                                palette={palette}
+                                select={select}
+                            />
+                        )}
                         {session && <LivePanel run={run} step={step} session={session} palette={palette} />}
                     </div>
                 )}

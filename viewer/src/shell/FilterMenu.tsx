@@ -24,7 +24,8 @@ export function FilterMenu({ title, hint, names, chosen, choose }: Props) {
         menu.current.open = false;
         menu.current.querySelector('summary')?.focus();
     };
-    const toggle = (name: string) => choose(chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name]);
+    const toggle = (name: string) =>
+        choose(chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name]);
     if (names.length === 0) return null;
     return (
         <details class="menu" ref={menu} onKeyDown={closeOnEscape}>

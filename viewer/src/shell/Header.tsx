@@ -4,7 +4,15 @@ import type { ComponentChildren } from 'preact';
 
 import type { Run } from '../run/run';
 
-export function Header({ run, select, children }: { run: Run; select: (step: number) => void; children: ComponentChildren }) {
+export function Header({
+    run,
+    select,
+    children,
+}: {
+    run: Run;
+    select: (step: number) => void;
+    children: ComponentChildren;
+}) {
     const { title, origin, facts = [] } = run.document;
     const { summary, kind } = run.outcome;
     return (

@@ -15,7 +15,8 @@ export function useShortcuts(shortcuts: Shortcut[]): void {
     useLayoutEffect(() => {
         const handle = (event: KeyboardEvent) => {
             const target = event.target instanceof Element ? event.target : document.body;
-            if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input:not([type=checkbox]), dialog')) return;
+            if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input:not([type=checkbox]), dialog'))
+                return;
             // The other panes scroll with these keys.
             if (SCROLL_KEYS.test(event.key) && target.closest('.inspector, .live, .menu')) return;
             const shortcut = shortcuts.find(({ keys }) => keys.includes(event.key));

@@ -6,7 +6,12 @@ import type { Shortcut } from './keys';
 
 const PAGE_ROWS = 15;
 
-export function navigation(view: FilteredRun, step: number, matches: number[], select: (step: number) => void): Shortcut[] {
+export function navigation(
+    view: FilteredRun,
+    step: number,
+    matches: number[],
+    select: (step: number) => void,
+): Shortcut[] {
     const { run, rows } = view;
     const isSameProcess = (other: number) => run.step(other).lane === run.step(step).lane;
     const messages = run.messagesAt(step);
@@ -18,8 +23,16 @@ export function navigation(view: FilteredRun, step: number, matches: number[], s
         [['Home'], 'First step', () => rows[0]],
         [['End'], 'Last step', () => rows.at(-1)],
         [['J'], 'Next step of the same process', () => rows.find((other) => other > step && isSameProcess(other))],
-        [['K'], 'Previous step of the same process', () => rows.findLast((other) => other < step && isSameProcess(other))],
-        [['ArrowLeft'], 'The step that sent the received message', () => messages.find(({ received }) => received === step)?.sent],
+        [
+            ['K'],
+            'Previous step of the same process',
+            () => rows.findLast((other) => other < step && isSameProcess(other)),
+        ],
+        [
+            ['ArrowLeft'],
+            'The step that sent the received message',
+            () => messages.find(({ received }) => received === step)?.sent,
+        ],
         [
             ['ArrowRight'],
             'The step that receives the sent message',
@@ -29,5 +42,9 @@ export function navigation(view: FilteredRun, step: number, matches: number[], s
         [['n'], 'Next match', () => nextMatch(matches, step, 1)],
         [['N'], 'Previous match', () => nextMatch(matches, step, -1)],
     ];
-    return targets.map(([keys, description, target]) => ({ keys, description, action: () => select(target() ?? step) }));
+    return targets.map(([keys, description, target]) => ({
+        keys,
+        description,
+        action: () => select(target() ?? step),
+    }));
 }

@@ -18,10 +18,14 @@ const problems = [];
 before(async () => {
     browser = await launch();
     page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-    page.setDefaultTimeout(60_000);
+    page.setDefaultTimeout(Number(process.env.TIMEOUT_MS ?? 60_000));
     page.on('pageerror', (error) => problems.push(error.stack));
     // Chromium reports violations of the page's content security policy, and invalid SVG, on the console.
-    page.on('console', (message) => message.type() === 'error' && !message.location().url.includes('/api') && problems.push(message.text()));
+    page.on(
+        'console',
+        (message) =>
+            message.type() === 'error' && !message.location().url.includes('/api') && problems.push(message.text()),
+    );
     page.on('request', (request) => {
         const isLive = request.url().startsWith('http://127.0.0.1:') && !page.url().startsWith('file:');
         if (!isLive && !request.isNavigationRequest()) problems.push(`a request for ${request.url()}`);
@@ -42,7 +46,8 @@ const pages = new Map();
 
 /** Returns the page that `verify` writes for a model of the repository. */
 export function verified(stem) {
-    if (!pages.has(stem)) pages.set(stem, writePage(command, copyOfModel(stem), ['verify', `${stem.split('/').at(-1)}.tla`]));
+    if (!pages.has(stem))
+        pages.set(stem, writePage(command, copyOfModel(stem), ['verify', `${stem.split('/').at(-1)}.tla`]));
     return pages.get(stem);
 }
 

@@ -23,13 +23,19 @@ export const copyOfModel = (stem) => copyOf(`${stem}.tla`, `${stem}.cfg`);
 export function edit(file, text, replacement) {
     const before = readFileSync(file, 'utf8');
     assert.ok(before.includes(text), `${file} no longer contains ${text}`);
-    writeFileSync(file, before.replace(text, () => replacement));
+    writeFileSync(
+        file,
+        before.replace(text, () => replacement),
+    );
 }
 
 /** Runs `mpcal-build` with `--html` in `directory`, and returns the path of the page. */
 export function writePage(command, directory, args) {
     const file = join(directory, 'run.html');
-    const { error, stderr } = spawnSync(command, [...args, '--html', file], { cwd: directory, stdio: ['ignore', 'ignore', 'pipe'] });
+    const { error, stderr } = spawnSync(command, [...args, '--html', file], {
+        cwd: directory,
+        stdio: ['ignore', 'ignore', 'pipe'],
+    });
     assert.ifError(error);
     assert.ok(existsSync(file), `mpcal-build ${args.join(' ')} wrote no page: ${stderr}`);
     return file;
@@ -49,6 +55,9 @@ export const documentOf = (file) => JSON.parse(DOCUMENT.exec(readFileSync(file, 
 /** Returns a copy of the page `file` that shows another run document. */
 export function withDocument(file, run) {
     const copy = join(copyOf(), 'run.html');
-    writeFileSync(copy, readFileSync(file, 'utf8').replace(DOCUMENT, () => JSON.stringify(run).replaceAll('<', '\\u003c')));
+    writeFileSync(
+        copy,
+        readFileSync(file, 'utf8').replace(DOCUMENT, () => JSON.stringify(run).replaceAll('<', '\\u003c')),
+    );
     return copy;
 }
