@@ -122,13 +122,13 @@ path:u,action:"remove",before:l})),...n[4].map(c).map(([u,l])=>({variable:r,path
 let s=n[r];[n,r]=B(s)?[s.map[o]??[],1]:[X(s)??[],o]}let i=e.length===3?Ke(n,r,1,[Z(e[2])]):Ke(X(n[r])??[],e[2],e[3],e[4].map(Z));return this.log.push(i),i.removed}undo(e){
 for(let{array:n,at:r,inserted:i,removed:o}of this.log.splice(e).reverse())Ke(n,r,i,o)}},xe=1e4;function Ke(t,e,n,r){let i=t.splice(e,n,...r.slice(0,xe));for(let o=xe;o<
 r.length;o+=xe)t.splice(e+o,0,...r.slice(o,o+xe));return{array:t,at:e,inserted:r.length,removed:i}}var Me=class{constructor(e){this.document=e;this.files=(e.sources??[]).map(({text:n})=>n.split(/\r?\n/))}document;files;comments=new Map;span(e){return e===void 0?
-void 0:this.document.spans?.[e]}name(e){return this.document.sources?.[e]?.name??""}lines(e){return this.files[e]??[]}body(e){return this.span(e.label===void 0?
-void 0:this.document.labels?.[e.label]?.span)}caption(e){let n=this.body(e),r=e.branches?.find(({text:i,span:o})=>i.startsWith("either")&&te(n,this.span(o)))?.span;
-if(r!==void 0)return this.comments.has(r)||this.comments.set(r,this.openingComment(r)),this.comments.get(r)}definition([e,n]){let r=this.lines(e);for(let i=n;i>
-0;i-=1){let o=/^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.exec(r[i-1]??"")?.[1];if(o)return{line:i,heading:o}}}openingComment(e){let[n,r]=this.span(
-e)??[0,0],i=this.lines(n),o=u=>/^\s*\\\*+\s*(.*)$/.exec(i[u-1]??"")?.[1],s=/^\s*(\}\s*)?(either|or)?\s*\{?\s*$/.test(i[r-1]??"")?r+1:r;for(;o(s-1)!==void 0;)s-=
-1;let c=[];for(let u=s;o(u)!==void 0;u+=1)c.push(o(u));return c.join(" ").split(/\.(?:\s|$)/)[0]||void 0}};function te(t,e){return!!t&&!!e&&t[0]===e[0]&&t[1]<=e[1]&&
-e[3]<=t[3]}var ne=class{constructor(e){this.document=e;if(e.format!=="mpcal-run"||e.version!==1)throw new Error(`expected version 1 of the format mpcal-run, found version ${e.
+void 0:this.document.spans?.[e]}name(e){return this.document.sources?.[e]?.name.replace(/^.*[/\\]/,"")??""}lines(e){return this.files[e]??[]}body(e){return this.
+span(e.label===void 0?void 0:this.document.labels?.[e.label]?.span)}caption(e){let n=this.body(e),r=e.branches?.find(({text:i,span:o})=>i.startsWith("either")&&
+te(n,this.span(o)))?.span;if(r!==void 0)return this.comments.has(r)||this.comments.set(r,this.openingComment(r)),this.comments.get(r)}endOfSection([e,n,,r]){let i=c=>/^\s*\w+:[+-]?(\s|$)/.
+test(c),o=this.lines(e),s=i(o[n-1]??"")?o.slice(n,r).findIndex(i):-1;return s<0?r:n+s}definition([e,n]){let r=this.lines(e);for(let i=n;i>0;i-=1){let o=/^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.
+exec(r[i-1]??"")?.[1];if(o)return{line:i,heading:o}}}openingComment(e){let[n,r]=this.span(e)??[0,0],i=this.lines(n),o=u=>/^\s*\\\*+\s*(.*)$/.exec(i[u-1]??"")?.[1],
+s=/^\s*(\}\s*)?(either|or)?\s*\{?\s*$/.test(i[r-1]??"")?r+1:r;for(;o(s-1)!==void 0;)s-=1;let c=[];for(let u=s;o(u)!==void 0;u+=1)c.push(o(u));return c.join(" ").
+split(/\.(?:\s|$)/)[0]||void 0}};function te(t,e){return!!t&&!!e&&t[0]===e[0]&&t[1]<=e[1]&&e[3]<=t[3]}var ne=class{constructor(e){this.document=e;if(e.format!=="mpcal-run"||e.version!==1)throw new Error(`expected version 1 of the format mpcal-run, found version ${e.
 version} of ${e.format}`);this.steps=e.steps??[],this.lanes=e.lanes??[],this.variables=e.variables??[],this.messages=e.messages??[],this.faults=e.faults??[],this.
 outcome=e.outcome,this.sources=new Me(e),this.finalStep=Math.min(this.outcome.step??1/0,this.steps.length-1);for(let n of this.messages)Nt(this.messagesByStep,[
 n.sent,n.received,n.lost],n),n.channel&&this.channels.add(n.channel.split(/[[.]/,1)[0]??"");for(let n of this.faults)Nt(this.faultsByStep,[n.start,n.end],n)}document;steps;lanes;variables;messages;faults;outcome;sources;finalStep;channels=new Set;messagesByStep=new Map;faultsByStep=new Map;get hasFailed(){
@@ -255,10 +255,10 @@ map(g)]})}var rt=24,rr=200;function Jt({sources:t,step:e}){let n=or(t,e),r=sr(t,
 let n=(e.branches??[]).slice(0,rr).flatMap(({span:o,text:s})=>{let c=t.span(o);return c?[{span:c,note:s}]:[]}),r=n.map(o=>{let s=({span:c,note:u})=>!u.startsWith(
 "with ")&&te(o.span,c)&&!te(c,o.span);return{...o,kind:n.some(s)?"entered":"taken"}}),i=t.span(e.span);return i&&r.push({span:i,kind:"culprit",note:e.kind==="fa\
 iled"?"failed here":"blocked here"}),r}function sr(t,e,n){let r=new Map;if(e){let i=e[3]-e[1]>=rt&&n.some(({span:o})=>te(e,o));r.set("body",{source:e[0],ranges:[
-[e[1],i?e[1]+1:e[3]]]})}for(let i of n){let{span:o,kind:s}=i,c=te(e,o),u=c?void 0:t.definition(o),l=c?"body":`${o[0]} ${u?.line??o[1]}`,f=r.get(l)??{source:o[0],
-heading:u?.heading,ranges:[]};if(r.set(l,f),f.hasCulprit||=s==="culprit",f.ranges.push(ir(t,i)),u&&!nt(f)){let d=o[3]-u.line<rt;f.ranges.push([u.line,d?o[3]:u.line])}}
-return[...r.values()].sort((i,o)=>Number(nt(i))-Number(nt(o)))}function nt({heading:t}){return t?.startsWith("mapping")??!1}function ir(t,{span:[e,n,,r],kind:i}){
-let o=t.lines(e),s=n;for(;/^\s*\\\*/.test(o[s-2]??"");)s-=1;return[s-1,i==="entered"&&r-n>=rt?n:r]}var Yt=44,ot=160;function I({name:t,value:e,marks:n,isOpen:r}){let[i,o]=k(),s=e===void 0?"unknown":N(e,ot),c=X(e)?.length,u=!!n&&n.children.size+n.removed.length>
+[e[1],i?e[1]+1:t.endOfSection(e)]]})}for(let i of n){let{span:o,kind:s}=i,c=te(e,o),u=c?void 0:t.definition(o),l=c?"body":`${o[0]} ${u?.line??o[1]}`,f=r.get(l)??
+{source:o[0],heading:u?.heading,ranges:[]};if(r.set(l,f),f.hasCulprit||=s==="culprit",f.ranges.push(ir(t,i)),u&&!nt(f)){let d=o[3]-u.line<rt;f.ranges.push([u.line,
+d?o[3]:u.line])}}return[...r.values()].sort((i,o)=>Number(nt(i))-Number(nt(o)))}function nt({heading:t}){return t?.startsWith("mapping")??!1}function ir(t,{span:[
+e,n,,r],kind:i}){let o=t.lines(e),s=n;for(;/^\s*\\\*/.test(o[s-2]??"");)s-=1;return[s-1,i==="entered"&&r-n>=rt?n:r]}var Yt=44,ot=160;function I({name:t,value:e,marks:n,isOpen:r}){let[i,o]=k(),s=e===void 0?"unknown":N(e,ot),c=X(e)?.length,u=!!n&&n.children.size+n.removed.length>
 0,l=u||(c===void 0?s.length>=ot:s.length>Yt),f=l&&(i??(u||!!r)),d=n?.action?"ins":"span",p=a(R,{children:[t&&a("span",{class:"name",children:t})," ",n?.before!==
 void 0&&a(R,{children:[a("del",{children:N(n.before,Yt)})," \u2192"," "]}),f?a("span",{class:"muted",children:lr(e)}):a(d,{class:"value",children:s})]});return a(
 "li",{class:n?n.action??"modified":void 0,children:[l?a("button",{class:"disclosure line","aria-expanded":f,onClick:()=>o(!f),children:p}):a("div",{class:"line",
@@ -267,12 +267,12 @@ children:p}),f&&e!==void 0&&(c===void 0?a("pre",{children:N(e)}):a(ar,{value:e,m
 children:a("div",{class:"line",children:[s!==void 0&&a("span",{class:"name",children:ae(s).replace(/^\./,"")})," \u2212"," ",a("del",{children:N(c,ot)})]})})};return a(
 "ul",{children:[a(F,{count:e?.removed.length??0,item:r}),a(F,{count:X(t)?.length??0,item:n,pinned:e?.children.keys()})]})}function lr(t){let e=X(t)?.length;if(e===
 void 0)return"";let[n,r]=B(t)?typeof t.map[0]?.[0]=="string"?["record","field"]:["function","key"]:[Q(t)?"set":"sequence","element"];return e===0?`empty ${n}`:`${n}\
- with ${e.toLocaleString("en")} ${r}${e===1?"":"s"}`}function Zt({view:t,cursor:e}){let{run:n}=t,r=C(()=>{let u=new Map([void 0,...t.lanes].map(l=>[l,[]]));for(let[l,{lane:f}]of n.variables.entries())t.showsVariable(
-l)&&u.get(f)?.push(l);return[...u].filter(([,l])=>l.length>0)},[n,t]),i=e.marks().children,o=u=>a(I,{name:n.variables[u]?.name??"",value:e.state[u],marks:i.get(
-u)},u),s=u=>{let[l,f=[]]=r[u]??[];if(n.lanes.length===0)return f.map(o);let d=l===void 0||f.length<=6||f.some(p=>i.has(p));return a(cr,{name:n.laneName(l)??"Glo\
-bal variables",isOpen:d,children:f.map(o)},l??-1)},c=r.flatMap(([,u],l)=>u.some(f=>i.has(f))?[l]:[]);return a("ul",{class:"tree",children:a(F,{count:r.length,item:s,
-pinned:c})})}function cr({name:t,isOpen:e,children:n}){let[r,i]=k(),o=r??e;return a("li",{children:[a("button",{class:"disclosure line group","aria-expanded":o,
-onClick:()=>i(!o),children:t}),o&&a("ul",{children:n})]})}function Qt({run:t,step:e,select:n}){let r=(c,u)=>a("button",{class:"link",onClick:()=>n(u),children:[c," in step ",u+1]}),i=({sent:c,received:u,lost:l})=>c!==e?
+ with ${e.toLocaleString("en")} ${r}${e===1?"":"s"}`}function Zt({view:t,cursor:e,actor:n}){let{run:r}=t,i=C(()=>{let l=new Map([void 0,...t.lanes].map(d=>[d,[]]));for(let[d,{lane:p}]of r.variables.entries())t.showsVariable(
+d)&&l.get(p)?.push(d);return[...l].filter(([,d])=>d.length>0).sort(([d],[p])=>+(p===n)-+(d===n))},[r,t,n]),o=e.marks().children,s=l=>a(I,{name:r.variables[l]?.name??
+"",value:e.state[l],marks:o.get(l)},l),c=l=>{let[f,d=[]]=i[l]??[];if(r.lanes.length===0)return d.map(s);let p=f===void 0||d.length<=6||d.some(m=>o.has(m));return a(
+cr,{name:r.laneName(f)??"Global variables",isOpen:p,children:d.map(s)},f??-1)},u=i.flatMap(([,l],f)=>l.some(d=>o.has(d))?[f]:[]);return a("ul",{class:"tree",children:a(
+F,{count:i.length,item:c,pinned:u})})}function cr({name:t,isOpen:e,children:n}){let[r,i]=k(),o=r??e;return a("li",{children:[a("button",{class:"disclosure line \
+group","aria-expanded":o,onClick:()=>i(!o),children:t}),o&&a("ul",{children:n})]})}function Qt({run:t,step:e,select:n}){let r=(c,u)=>a("button",{class:"link",onClick:()=>n(u),children:[c," in step ",u+1]}),i=({sent:c,received:u,lost:l})=>c!==e?
 c===void 0?"sender unknown":r("sent",c):u!==void 0?r("received",u):l===void 0?"not received":l===e?"lost":r("lost",l),o=t.messagesAt(e),s=c=>{let u=o[c];if(!u)return null;
 let l=u.sent===e,f=t.laneName(l?u.to:u.from);return a("li",{children:[l?"Sends":u.received===e?"Receives":"Loses"," ",a("code",{children:E(u.label)}),f!==void 0&&
 ` ${l?"to":"from"} ${f}`," (",i(u),")",u.value!==void 0&&a("ul",{class:"tree",children:a(I,{name:u.channel??"",value:u.value})})]})};return a("ul",{class:"traff\
@@ -292,9 +292,10 @@ has(u)&&a("p",{class:u==="unchecked"?"muted":"problem",children:en.get(u)}),f&&a
 children:[E(h.text),h.start<e&&` (since step ${h.start+1})`]})),r.messagesAt(e).length>0&&a(q,{title:"Messages",children:a(Qt,{run:r,step:e,select:n})}),o.length>
 0&&a(q,{title:"Changes",children:a("ul",{class:"tree",children:a(F,{count:o.length,item:h=>o[h]&&a(ur,{run:r,edit:o[h]}),batch:12})})}),c.length>0&&a(q,{title:"\
 Reads and writes",isCollapsed:o.length>0,children:a("ul",{class:"tree",children:a(F,{count:c.length,item:m})})}),p&&a(q,{title:"Source",children:a(Jt,{sources:r.
-sources,step:s})}),r.variables.length>0&&a(q,{title:"State",children:a(Zt,{view:t,cursor:i})})]})}function ur({run:t,edit:{variable:e,path:n,action:r,before:i,after:o}}){
-let s=(t.variables[e]?.name??"")+n;if(r==="remove")return a("li",{class:"remove",children:a("div",{class:"line",children:[a("span",{class:"name",children:[s," \u2212"]}),
-" ",a("del",{children:N(i??"",160)})]})});let c={action:r,before:i,children:new Map,removed:[]};return a(I,{name:r==="insert"?`${s} +`:s,value:o,marks:c})}function nn({session:t,step:e}){let[n,r]=k(""),[i,o]=k();return D(()=>{let s=!0;return o(void 0),n&&t.evaluate(e,n).then(c=>{s&&o(c)}),()=>s=!1},[n,e,t.live.revision]),
+sources,step:s})}),r.variables.length>0&&a(q,{title:"State",children:a(Zt,{view:t,cursor:i,actor:s.lane})})]})}function ur({run:t,edit:{variable:e,path:n,action:r,
+before:i,after:o}}){let s=(t.variables[e]?.name??"")+n;if(r==="remove")return a("li",{class:"remove",children:a("div",{class:"line",children:[a("span",{class:"n\
+ame",children:[s," \u2212"]})," ",a("del",{children:N(i??"",160)})]})});let c={action:r,before:i,children:new Map,removed:[]};return a(I,{name:r==="insert"?`${s}\
+ +`:s,value:o,marks:c})}function nn({session:t,step:e}){let[n,r]=k(""),[i,o]=k();return D(()=>{let s=!0;return o(void 0),n&&t.evaluate(e,n).then(c=>{s&&o(c)}),()=>s=!1},[n,e,t.live.revision]),
 a("div",{class:"evaluator",children:[a("input",{type:"text","aria-label":"Expression",placeholder:`Evaluate a TLA+ expression in the state of step ${e+1}, and p\
 ress Enter`,spellcheck:!1,onKeyDown:({key:s,currentTarget:c})=>{s==="Enter"&&r(c.value.trim())}}),a("div",{role:"status","aria-label":"Value",children:i&&("erro\
 r"in i?a("pre",{class:"problem",children:i.error}):a("ul",{class:"tree",children:a(I,{name:`${n} =`,value:i.value,isOpen:!0})}))})]})}function rn({run:t,step:e,session:n,palette:r}){let{choices:i=[],moreChoices:o,diagnostics:s,notice:c}=n.live,u=C(()=>t.cursor(),[t]),l=t.steps.length-1,f=d=>{let p=i[d]??

@@ -89,7 +89,7 @@ export function Inspector({
             )}
             {run.variables.length > 0 && (
                 <Section title="State">
-                    <State view={view} cursor={cursor} />
+                    <State view={view} cursor={cursor} actor={step.lane} />
                 </Section>
             )}
         </aside>

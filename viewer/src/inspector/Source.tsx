@@ -59,7 +59,10 @@ function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): P
     const parts = new Map<string, Part>();
     if (body) {
         const isFolded = body[3] - body[1] >= MAX_UNFOLDED_LINES && markers.some(({ span }) => contains(body, span));
-        parts.set('body', { source: body[0], ranges: [[body[1], isFolded ? body[1] + 1 : body[3]]] });
+        parts.set('body', {
+            source: body[0],
+            ranges: [[body[1], isFolded ? body[1] + 1 : sources.endOfSection(body)]],
+        });
     }
     for (const marker of markers) {
         const { span, kind } = marker;

@@ -1,4 +1,4 @@
-// The state after a step: the global variables, and the local variables of each process.
+// The state after a step: the variables of the process that took it, the global variables, and the other processes.
 
 import { useMemo, useState } from 'preact/hooks';
 import type { ComponentChildren } from 'preact';
@@ -8,15 +8,16 @@ import type { FilteredRun } from '../run/filter';
 import { Limited } from './Limited';
 import { Tree } from './Tree';
 
-export function State({ view, cursor }: { view: FilteredRun; cursor: Cursor }) {
+export function State({ view, cursor, actor }: { view: FilteredRun; cursor: Cursor; actor?: number }) {
     const { run } = view;
     const groups = useMemo(() => {
         const byLane = new Map<number | undefined, number[]>([undefined, ...view.lanes].map((lane) => [lane, []]));
         for (const [variable, { lane }] of run.variables.entries()) {
             if (view.showsVariable(variable)) byLane.get(lane)?.push(variable);
         }
-        return [...byLane].filter(([, variables]) => variables.length > 0);
-    }, [run, view]);
+        const all = [...byLane].filter(([, variables]) => variables.length > 0);
+        return all.sort(([a], [b]) => Number(b === actor) - Number(a === actor));
+    }, [run, view, actor]);
     const marks = cursor.marks().children;
     const tree = (variable: number) => (
         <Tree

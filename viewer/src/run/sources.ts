@@ -15,7 +15,7 @@ export class Sources {
     }
 
     name(source: number): string {
-        return this.document.sources?.[source]?.name ?? '';
+        return this.document.sources?.[source]?.name.replace(/^.*[/\\]/, '') ?? '';
     }
 
     lines(source: number): string[] {
@@ -39,6 +39,14 @@ export class Sources {
         if (id === undefined) return undefined;
         if (!this.comments.has(id)) this.comments.set(id, this.openingComment(id));
         return this.comments.get(id);
+    }
+
+    /** Returns the last line of `body` before another label. The span of a loop includes the labels inside it. */
+    endOfSection([source, first, , last]: Span): number {
+        const isLabel = (line: string) => /^\s*\w+:[+-]?(\s|$)/.test(line);
+        const lines = this.lines(source);
+        const next = isLabel(lines[first - 1] ?? '') ? lines.slice(first, last).findIndex(isLabel) : -1;
+        return next < 0 ? last : first + next;
     }
 
     /** Returns the first line and the heading, such as `macro Send`, of the definition that contains `span`. */

@@ -18,7 +18,7 @@ const problems = [];
 before(async () => {
     browser = await launch();
     page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-    page.setDefaultTimeout(Number(process.env.TIMEOUT_MS ?? 60_000));
+    page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => problems.push(error.stack));
     // Chromium reports violations of the page's content security policy, and invalid SVG, on the console.
     page.on(
