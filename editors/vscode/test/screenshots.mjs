@@ -85,7 +85,7 @@ try {
     const diagram = page.frameLocator('iframe.webview').frameLocator('#active-frame');
     await diagram.locator('.lanes .message').first().waitFor({ state: 'attached' });
     await diagram.getByRole('button', { name: 'Export SVG' }).click();
-    await page.locator('.quick-input-widget', { hasText: 'Save As' }).waitFor();
+    await page.locator('.quick-input-widget', { hasText: 'lock.cfg' }).waitFor();
     await page.keyboard.press('Escape');
     // A step leads to its label.
     await steps.filter({ hasText: 'Client(1): acquire' }).click();
