@@ -133,11 +133,12 @@ version} of ${e.format}`);this.steps=e.steps??[],this.lanes=e.lanes??[],this.var
 outcome=e.outcome,this.sources=new Me(e),this.finalStep=Math.min(this.outcome.step??1/0,this.steps.length-1);for(let n of this.messages)Nt(this.messagesByStep,[
 n.sent,n.received,n.lost],n),n.channel&&this.channels.add(n.channel.split(/[[.]/,1)[0]??"");for(let n of this.faults)Nt(this.faultsByStep,[n.start,n.end],n)}document;steps;lanes;variables;messages;faults;outcome;sources;finalStep;channels=new Set;messagesByStep=new Map;faultsByStep=new Map;get hasFailed(){
 return!["ok","incomplete"].includes(this.outcome.kind)}cursor(){return new ke(this.variables,this.steps)}step(e){return this.steps[e]??{}}laneName(e){return e===
-void 0?void 0:this.lanes[e]?.name}stepName(e){return(e.label===void 0?void 0:this.document.labels?.[e.label]?.name)??e.text?.split(`
-`,1)[0]??(e.kind==="initial"?"Initial state":"Step")}messagesAt(e){return this.messagesByStep.get(e)??[]}faultsAt(e){return this.faultsByStep.get(e)??[]}repeats(e){
-let{cycle:n}=this.outcome;return n!==void 0&&e>=Math.min(n+1,this.steps.length-1)}cycleText(){let{cycle:e}=this.outcome,n=this.steps.length;return e===void 0?void 0:
-e+1>=n?`The run stays in the state of step ${n} forever.`:`${e+2===n?`Step ${n} repeats`:`Steps ${e+2} to ${n} repeat`} forever: step ${n} returns to the state \
-of step ${e+1}.`}};function Nt(t,e,n){for(let r of e){if(r===void 0)continue;let i=t.get(r);i?i.at(-1)!==n&&i.push(n):t.set(r,[n])}}var Ee="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace";function $e({columns:t,run:e},n){let r=e.messages.length>0?210:130;return Math.floor(Math.max(84,Math.min(r,n/Math.max(1,t.length))))}var re=class{constructor(e,n,r,i){
+void 0?void 0:this.lanes[e]?.name}stepName(e){let n=e.label===void 0?void 0:this.document.labels?.[e.label]?.name,[r,i]=[e.text?.split(`
+`,1)[0],`${this.laneName(e.lane)??""} `],o=r?.startsWith(i)?r.slice(i.length):r;return n??o??(e.kind==="initial"?"Initial state":"Step")}messagesAt(e){return this.
+messagesByStep.get(e)??[]}faultsAt(e){return this.faultsByStep.get(e)??[]}repeats(e){let{cycle:n}=this.outcome;return n!==void 0&&e>=Math.min(n+1,this.steps.length-
+1)}cycleText(){let{cycle:e}=this.outcome,n=this.steps.length;return e===void 0?void 0:e+1>=n?`The run stays in the state of step ${n} forever.`:`${e+2===n?`Step\
+ ${n} repeats`:`Steps ${e+2} to ${n} repeat`} forever: step ${n} returns to the state of step ${e+1}.`}};function Nt(t,e,n){for(let r of e){if(r===void 0)continue;
+let i=t.get(r);i?i.at(-1)!==n&&i.push(n):t.set(r,[n])}}var Ee="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace";function $e({columns:t,run:e},n){let r=e.messages.length>0?210:130;return Math.floor(Math.max(84,Math.min(r,n/Math.max(1,t.length))))}var re=class{constructor(e,n,r,i){
 this.view=e;this.first=n;this.end=r;this.laneWidth=i;this.width=e.columns.length*i,this.height=(r-n)*46}view;first;end;laneWidth;width;height;get steps(){return this.
 view.rows.slice(this.first,this.end)}x(e){let n=this.view.column(e);return n===void 0?void 0:(n+.5)*this.laneWidth}y(e){return(this.view.row(e)-this.first+.5)*46}overlaps(e,n){
 return this.view.row(n)>=this.first-1&&this.view.row(e)<=this.end}clamp(e){return Math.max(-46,Math.min(this.height+46,e))}};var Fn=0;function a(t,e,n,r,i,o){e||(e={});var s,c,u=e;if("ref"in u)for(c in u={},e)c=="ref"?s=e[c]:u[c]=e[c];var l={type:t,props:u,key:n,ref:s,__k:null,__:null,__b:0,__e:null,
@@ -218,11 +219,11 @@ ock":"violation"),this.cache.set(e,c),c}};function le({process:t,name:e,caption:
 map(l=>`participant p${l} as ${j(r.laneName(l)??"")}`)],u=!1;for(let l of n){r.repeats(l)&&!u&&c.push("loop forever"),u=r.repeats(l);let[f,d]=[[],[]];for(let{label:h,
 from:g,to:_,sent:b,received:y,lost:w}of r.messagesAt(l)){let[M,x]=[o(g),o(_)];if(!M||!x||(y===l&&f.push(`${M}->>${x}: ${j(h)}`),y!==void 0||b!==l))continue;let[
 v,T]=w===void 0?["--)","not received"]:["--x","lost"];d.push(`${M}${v}${x}: ${j(h)} (${T})`)}let p={...e.of(l),process:void 0},m=`Note over ${o(r.step(l).lane)??
-s}: ${l+1}. ${j(le(p))}`;c.push(...f,m,...d);for(let{text:h,start:g}of r.faultsAt(l))h!==p.name&&c.push(`Note over ${s}: ${g===l?"":"end of "}${j(h)}`)}return u&&
-c.push("end"),n.includes(r.finalStep)&&c.push(`Note over ${s}: ${j(r.outcome.summary)}`),c}function Kn({run:t},e,n){let r=["flowchart TD"];for(let[s,c]of n.entries()){
-let u=e.of(c),l=[`${c+1}. ${le(u)}`,...u.effects.slice(0,3)].map(j).join("<br>");r.push(`s${c}["Step ${l}"]`),s>0&&r.push(`s${n[s-1]??0} --> s${c}`)}let[i,o]=[n.
-find(s=>t.repeats(s)),n.at(-1)??0];return i!==void 0&&r.push(`s${o} -. forever .-> s${i}`),n.includes(t.finalStep)&&r.push(`s${t.finalStep} --- outcome(["${j(t.
-outcome.summary)}"])`),r}var ee=16,Pe=72;function jt(t,e,[n,r],i){let{run:o,columns:s}=t,c=new re(t,n,r,$e(t,480)),u=ee+(String(o.steps.length).length+2)*6.7+12,l=s.length>0?480:760,f=Math.
+s}: ${l+1}. ${j(le(p))}`;c.push(...f,m,...d);for(let{text:h,start:g}of r.faultsAt(l))h!==r.step(l).text&&c.push(`Note over ${s}: ${g===l?"":"end of "}${j(h)}`)}
+return u&&c.push("end"),n.includes(r.finalStep)&&c.push(`Note over ${s}: ${j(r.outcome.summary)}`),c}function Kn({run:t},e,n){let r=["flowchart TD"];for(let[s,c]of n.
+entries()){let u=e.of(c),l=[`${c+1}. ${le(u)}`,...u.effects.slice(0,3)].map(j).join("<br>");r.push(`s${c}["Step ${l}"]`),s>0&&r.push(`s${n[s-1]??0} --> s${c}`)}
+let[i,o]=[n.find(s=>t.repeats(s)),n.at(-1)??0];return i!==void 0&&r.push(`s${o} -. forever .-> s${i}`),n.includes(t.finalStep)&&r.push(`s${t.finalStep} --- outc\
+ome(["${j(t.outcome.summary)}"])`),r}var ee=16,Pe=72;function jt(t,e,[n,r],i){let{run:o,columns:s}=t,c=new re(t,n,r,$e(t,480)),u=ee+(String(o.steps.length).length+2)*6.7+12,l=s.length>0?480:760,f=Math.
 round(u+l),d=o.cycleText(),[p,m]=[f+c.width+ee,Pe+c.height+ee+(d?20:0)],h=(w,M)=>P(E(w),Math.floor(M/6.7)),g=E(`${o.document.title}: ${o.outcome.summary}`),_=w=>{
 let M=e.of(w),{lane:x,label:v}=o.step(w),T=c.y(w),O=i.series(o.lanes.length>0?x:v),G=o.repeats(w)?i.cycle:M.tags.length>0&&!M.tags.includes("unchecked")&&i.danger;
 return a("g",{children:[G&&a("rect",{y:T-46/2,width:p,height:46,fill:G,"fill-opacity":.08}),a("text",{x:u-20,y:T+4,"text-anchor":"end",fill:i.muted,children:w+1}),
@@ -284,18 +285,18 @@ wrong":"Details",children:[a("p",{children:a("b",{children:n.summary})}),o&&a("p
 f)})," ",a("span",{class:"truth",children:["is ",d?"TRUE":"FALSE"]}),a("ul",{class:"tree",children:p.map(([m,h])=>a(I,{name:`${m} =`,value:h}))})]}))}),r.map(f=>a(
 "pre",{children:E(f)}))]})})}var en=new Map([["failed","This step fails."],["rejected","The model cannot take this recorded step."],["unchecked","This step was recorded after the mismatch, \
 and was not checked."]]);function tn({view:t,step:e,select:n}){let{run:r}=t,i=C(()=>r.cursor(),[r]),o=et(r,i.edits(e)).filter(({variable:h})=>t.showsVariable(h)),
-s=r.step(e),{accesses:c=[],kind:u=""}=s,l=r.sources.caption(s),f=s.text===r.stepName(s)?void 0:s.text,d=r.faults.filter(({start:h,end:g=1/0})=>h<=e&&e<=g),p=!!r.
-sources.body(s)||s.span!==void 0||!!s.branches?.length,m=h=>{let[g,_,b]=c[h]??[];return a(I,{name:`${g??""} ${_??""}`,value:b})};return a("aside",{class:"inspec\
-tor","aria-label":"Selected step",tabIndex:0,children:[e===r.finalStep&&a(He,{run:r}),a("h2",{children:["Step ",e+1,": ",r.laneName(s.lane)," ",a("code",{children:E(
-r.stepName(s))})]}),l&&a("p",{class:"caption",children:[l,"."]}),!t.showsStep(e)&&a("p",{class:"muted",children:"The filters hide this step in the diagram."}),en.
-has(u)&&a("p",{class:u==="unchecked"?"muted":"problem",children:en.get(u)}),f&&a("pre",{class:"reason",children:E(f)}),d.slice(-10).map(h=>a("p",{class:"fault",
-children:[E(h.text),h.start<e&&` (since step ${h.start+1})`]})),r.messagesAt(e).length>0&&a(q,{title:"Messages",children:a(Qt,{run:r,step:e,select:n})}),o.length>
-0&&a(q,{title:"Changes",children:a("ul",{class:"tree",children:a(F,{count:o.length,item:h=>o[h]&&a(ur,{run:r,edit:o[h]}),batch:12})})}),c.length>0&&a(q,{title:"\
-Reads and writes",isCollapsed:o.length>0,children:a("ul",{class:"tree",children:a(F,{count:c.length,item:m})})}),p&&a(q,{title:"Source",children:a(Jt,{sources:r.
-sources,step:s})}),r.variables.length>0&&a(q,{title:"State",children:a(Zt,{view:t,cursor:i,actor:s.lane})})]})}function ur({run:t,edit:{variable:e,path:n,action:r,
-before:i,after:o}}){let s=(t.variables[e]?.name??"")+n;if(r==="remove")return a("li",{class:"remove",children:a("div",{class:"line",children:[a("span",{class:"n\
-ame",children:[s," \u2212"]})," ",a("del",{children:N(i??"",160)})]})});let c={action:r,before:i,children:new Map,removed:[]};return a(I,{name:r==="insert"?`${s}\
- +`:s,value:o,marks:c})}function nn({session:t,step:e}){let[n,r]=k(""),[i,o]=k();return D(()=>{let s=!0;return o(void 0),n&&t.evaluate(e,n).then(c=>{s&&o(c)}),()=>s=!1},[n,e,t.live.revision]),
+s=r.step(e),{accesses:c=[],kind:u=""}=s,l=r.sources.caption(s),f=s.label===void 0&&!s.text?.includes(`
+`)?void 0:s.text,d=r.faults.filter(({start:h,end:g=1/0})=>h<=e&&e<=g),p=!!r.sources.body(s)||s.span!==void 0||!!s.branches?.length,m=h=>{let[g,_,b]=c[h]??[];return a(
+I,{name:`${g??""} ${_??""}`,value:b})};return a("aside",{class:"inspector","aria-label":"Selected step",tabIndex:0,children:[e===r.finalStep&&a(He,{run:r}),a("h\
+2",{children:["Step ",e+1,": ",r.laneName(s.lane)," ",a("code",{children:E(r.stepName(s))})]}),l&&a("p",{class:"caption",children:[l,"."]}),!t.showsStep(e)&&a("\
+p",{class:"muted",children:"The filters hide this step in the diagram."}),en.has(u)&&a("p",{class:u==="unchecked"?"muted":"problem",children:en.get(u)}),f&&a("p\
+re",{class:"reason",children:E(f)}),d.slice(-10).map(h=>a("p",{class:"fault",children:[E(h.text),h.start<e&&` (since step ${h.start+1})`]})),r.messagesAt(e).length>
+0&&a(q,{title:"Messages",children:a(Qt,{run:r,step:e,select:n})}),o.length>0&&a(q,{title:"Changes",children:a("ul",{class:"tree",children:a(F,{count:o.length,item:h=>o[h]&&
+a(ur,{run:r,edit:o[h]}),batch:12})})}),c.length>0&&a(q,{title:"Reads and writes",isCollapsed:o.length>0,children:a("ul",{class:"tree",children:a(F,{count:c.length,
+item:m})})}),p&&a(q,{title:"Source",children:a(Jt,{sources:r.sources,step:s})}),r.variables.length>0&&a(q,{title:"State",children:a(Zt,{view:t,cursor:i,actor:s.
+lane})})]})}function ur({run:t,edit:{variable:e,path:n,action:r,before:i,after:o}}){let s=(t.variables[e]?.name??"")+n;if(r==="remove")return a("li",{class:"rem\
+ove",children:a("div",{class:"line",children:[a("span",{class:"name",children:[s," \u2212"]})," ",a("del",{children:N(i??"",160)})]})});let c={action:r,before:i,
+children:new Map,removed:[]};return a(I,{name:r==="insert"?`${s} +`:s,value:o,marks:c})}function nn({session:t,step:e}){let[n,r]=k(""),[i,o]=k();return D(()=>{let s=!0;return o(void 0),n&&t.evaluate(e,n).then(c=>{s&&o(c)}),()=>s=!1},[n,e,t.live.revision]),
 a("div",{class:"evaluator",children:[a("input",{type:"text","aria-label":"Expression",placeholder:`Evaluate a TLA+ expression in the state of step ${e+1}, and p\
 ress Enter`,spellcheck:!1,onKeyDown:({key:s,currentTarget:c})=>{s==="Enter"&&r(c.value.trim())}}),a("div",{role:"status","aria-label":"Value",children:i&&("erro\
 r"in i?a("pre",{class:"problem",children:i.error}):a("ul",{class:"tree",children:a(I,{name:`${n} =`,value:i.value,isOpen:!0})}))})]})}function rn({run:t,step:e,session:n,palette:r}){let{choices:i=[],moreChoices:o,diagnostics:s,notice:c}=n.live,u=C(()=>t.cursor(),[t]),l=t.steps.length-1,f=d=>{let p=i[d]??

@@ -47,7 +47,7 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
         const note = `Note over ${participant(run.step(step).lane) ?? everyone}: ${step + 1}. ${escape(headline(summary))}`;
         lines.push(...arriving, note, ...leaving);
         for (const { text, start } of run.faultsAt(step)) {
-            if (text !== summary.name)
+            if (text !== run.step(step).text)
                 lines.push(`Note over ${everyone}: ${start === step ? '' : 'end of '}${escape(text)}`);
         }
     }

@@ -36,7 +36,7 @@ export function Inspector({
     const step = run.step(index);
     const { accesses = [], kind = '' } = step;
     const caption = run.sources.caption(step);
-    const text = step.text === run.stepName(step) ? undefined : step.text;
+    const text = step.label === undefined && !step.text?.includes('\n') ? undefined : step.text;
     const faults = run.faults.filter(({ start, end = Infinity }) => start <= index && index <= end);
     const hasSource = !!run.sources.body(step) || step.span !== undefined || !!step.branches?.length;
     const access = (position: number) => {

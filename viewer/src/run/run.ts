@@ -56,10 +56,12 @@ export class Run {
         return lane === undefined ? undefined : this.lanes[lane]?.name;
     }
 
-    /** Returns a step's label or action, or else the first line of its text. */
+    /** Returns a step's label or action, or else the first line of its text without the process's name. */
     stepName(step: Step): string {
         const label = step.label === undefined ? undefined : this.document.labels?.[step.label]?.name;
-        return label ?? step.text?.split('\n', 1)[0] ?? (step.kind === 'initial' ? 'Initial state' : 'Step');
+        const [line, process] = [step.text?.split('\n', 1)[0], `${this.laneName(step.lane) ?? ''} `];
+        const text = line?.startsWith(process) ? line.slice(process.length) : line;
+        return label ?? text ?? (step.kind === 'initial' ? 'Initial state' : 'Step');
     }
 
     /** Returns the messages that a step sends, receives or loses. */
