@@ -63,7 +63,7 @@ async function assertResponsive(context, model, length) {
 describe('long runs', () => {
     test('a timeline of 100,000 steps stays responsive', (context) => assertResponsive(context, 'tick', 100_000));
 
-    // A debug build takes a quarter of a minute to find the full run.
+    // A debug build takes too long for CI to find the full run.
     const length = process.env.MPCAL_NIGHTLY ? 100_000 : 2000;
     test(`a sequence diagram of ${length.toLocaleString('en')} steps stays responsive`, async (context) => {
         const page = await assertResponsive(context, 'rally', length);
