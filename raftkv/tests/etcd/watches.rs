@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 use tonic::Streaming;
 
 use crate::cluster::Cluster;
+use crate::node::Node;
 use crate::Connection;
 
 /// The client side of a gRPC watch stream.
@@ -164,10 +165,10 @@ async fn progress_never_overtakes_an_event_or_precedes_a_watch() {
 
 #[tokio::test]
 async fn a_large_revision_is_split_only_on_request() {
-    let cluster = Cluster::start();
-    let mut server = Connection::to(cluster.etcd[0]).await;
+    let node = Node::start(&[("max-request-bytes", "15000")]).await;
+    let mut server = Connection::to(node.port).await;
     for key in ["a", "b", "c"] {
-        put(&mut server, key, 600_000).await;
+        put(&mut server, key, 6000).await;
     }
     let all = DeleteRangeRequest { key: "a".into(), range_end: "z".into(), prev_kv: false };
     server.kv.delete_range(all).await.expect("the request succeeds");

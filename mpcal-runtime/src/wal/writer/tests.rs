@@ -171,7 +171,9 @@ async fn a_failed_inline_flush_stops_the_node() {
 /// Checks that a task does not flush inline once the log has failed or is closed, even if the storage is still open.
 ///
 /// Retrying after a failed fsync is unsafe: the retry could report success although the data is lost.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+///
+/// The permits to block are counted for the whole process, so the runtime has workers to spare for other tests' permits.
+#[tokio::test(flavor = "multi_thread", worker_threads = 8)]
 async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
     let inline_flushes = |change: fn(&WalInner)| {
         let (disk, inner) = (LatencyDisk::default(), WalInner::new(LogContents::default(), 0, usize::MAX));
