@@ -72,6 +72,8 @@ struct ChannelTable {
     backlogs: Mutex<BTreeMap<Vec<u8>, Backlog>>,
     members: Mutex<Vec<Weak<Members>>>,
     warnings: Warnings,
+    /// The application's advice about a peer that sends no header.
+    advice: Mutex<Option<String>>,
 }
 
 /// The queue of one channel's connections. It closes when the channel's last listener is dropped.
@@ -91,6 +93,14 @@ impl Channels {
         let address = listener.local_addr().ok();
         let task = host::spawn(table.clone().serve(listener));
         Self(Arc::new(Port { table, address, task }))
+    }
+
+    /// Sets the advice that ends the warning about a peer that names no channel. The default is to check the peer's
+    /// address. An application whose earlier versions had no channels can explain the upgrade instead.
+    #[must_use]
+    pub fn with_advice(self, advice: impl Into<String>) -> Self {
+        *self.0.table.advice.lock() = Some(advice.into());
+        self
     }
 
     /// Opens the channel `name` and returns its listener. Listeners for the same name share the channel's connections.
@@ -150,7 +160,8 @@ impl ChannelTable {
         stream.read_exact(&mut start).await?;
         let [magic @ .., length] = start;
         if magic != MAGIC {
-            let message = "the peer named no channel, but this port is divided into channels: check its address";
+            let advice = self.advice.lock().clone().unwrap_or_else(|| "check its address".to_owned());
+            let message = format!("the peer does not speak this port's protocol: {advice}");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
         let mut name = vec![0; length.into()];

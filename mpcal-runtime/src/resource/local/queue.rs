@@ -333,17 +333,24 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// Sends a message without waiting, or returns the message as `Err` if the queue is full. This method is for code
     /// that runs outside critical sections.
     pub(in crate::resource) fn try_push(&self, message: M) -> Result<(), M> {
-        self.try_push_from(message, LOCAL_SENDER)
+        self.try_push_from(message, LOCAL_SENDER, None)
     }
 
-    /// Like [`try_push`](Self::try_push), for a message from the node `sender`.
-    pub(in crate::resource) fn try_push_from(&self, message: M, sender: u64) -> Result<(), M> {
+    /// Like [`try_push`](Self::try_push), for a message without a sequence number from the node `sender`. The queue
+    /// keeps `origin` until the message is consumed.
+    pub(in crate::resource) fn try_push_from(
+        &self,
+        message: M,
+        sender: u64,
+        origin: Option<Arc<dyn MessageOrigin>>,
+    ) -> Result<(), M> {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         if state.messages.len() >= self.capacity {
             return Err(message);
         }
-        state.messages.push_back(QueueEntry::new(message, sender));
+        let origin = origin.map(|origin| (origin, 0));
+        state.messages.push_back(QueueEntry { origin, ..QueueEntry::new(message, sender) });
         let length = state.messages.len();
         drop(state);
         self.changed(length);

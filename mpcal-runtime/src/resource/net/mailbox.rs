@@ -89,6 +89,7 @@ mod session;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
+mod unread;
 mod versions;
 mod wire;
 

@@ -16,6 +16,7 @@ use tokio::sync::oneshot;
 use super::endpoint::Endpoint;
 use super::inbox::{Content, Decoded, Envelope, Inbox};
 use super::session::ReceiverSession;
+use super::unread::Charge;
 use super::wire::violation;
 use crate::host::run_apart;
 
@@ -31,7 +32,7 @@ pub(super) struct Arrivals<'n> {
     destination: Destination<'n>,
     partial: BTreeMap<Lane, PartialMessage>,
     /// The complete messages that are being decoded or wait for one that is. No queue is empty.
-    backlogs: BTreeMap<Lane, VecDeque<(Option<u64>, Stage)>>,
+    backlogs: BTreeMap<Lane, VecDeque<(Option<u64>, Charge, Stage)>>,
 }
 
 /// The inboxes of this node, as one connection delivers to them.
@@ -62,10 +63,11 @@ impl<'n> Arrivals<'n> {
 
     /// Handles a message that fits in one frame.
     pub(super) fn on_message(&mut self, to: u32, sequence: u64, payload: &[u8]) -> io::Result<()> {
+        let Some(charge) = self.destination.endpoint.unread.charge(payload.len()) else { return Ok(()) };
         if self.backlogs.contains_key(&(to, false)) {
-            return self.enqueue(to, Some(sequence), payload.to_vec());
+            return self.enqueue(to, Some(sequence), charge, payload.to_vec());
         }
-        self.destination.deliver(to, Some(sequence), Content::Encoded(payload))
+        self.destination.deliver(to, Some(sequence), &charge, Content::Encoded(payload))
     }
 
     /// Handles one chunk, which starts at `offset` in a message of `total` bytes.
@@ -95,17 +97,18 @@ impl<'n> Arrivals<'n> {
         }
         let bytes = std::mem::take(&mut partial.bytes);
         self.partial.remove(&lane);
+        let Some(charge) = self.destination.endpoint.unread.charge(bytes.len()) else { return Ok(()) };
         if bytes.len() > MAX_INLINE_DECODE || self.backlogs.contains_key(&(to, false)) {
-            return self.enqueue(to, sequence, bytes);
+            return self.enqueue(to, sequence, charge, bytes);
         }
         if self.backlogs.contains_key(&lane) {
             // An earlier bulk message is still being decoded.
             return Ok(());
         }
-        self.destination.deliver(to, sequence, Content::Encoded(&bytes))
+        self.destination.deliver(to, sequence, &charge, Content::Encoded(&bytes))
     }
 
-    fn enqueue(&mut self, to: u32, sequence: Option<u64>, bytes: Vec<u8>) -> io::Result<()> {
+    fn enqueue(&mut self, to: u32, sequence: Option<u64>, charge: Charge, bytes: Vec<u8>) -> io::Result<()> {
         // A bulk message may be overtaken, but must not overtake.
         if sequence.is_none() && self.backlogs.contains_key(&(to, true)) {
             return Ok(());
@@ -114,7 +117,7 @@ impl<'n> Arrivals<'n> {
         let config = &self.destination.endpoint.config;
         let (backlog, window) = (self.backlogs.entry((to, is_bulk)).or_default(), config.inbox_capacity.max(1));
         if backlog.len() < window {
-            backlog.push_back((sequence, Stage::Encoded(bytes)));
+            backlog.push_back((sequence, charge, Stage::Encoded(bytes)));
         } else if config.delivery.is_reliable() {
             return Err(violation(format!("peer exceeded its send window of {window} messages")));
         }
@@ -127,7 +130,7 @@ impl<'n> Arrivals<'n> {
             return Ok(());
         }
         for (&(to, _), backlog) in &mut self.backlogs {
-            while let Some((sequence, stage)) = backlog.front_mut() {
+            while let Some((sequence, charge, stage)) = backlog.front_mut() {
                 match stage {
                     Stage::Encoded(bytes) if bytes.len() > MAX_INLINE_DECODE => {
                         let (inbox, bytes) = (self.destination.inbox(to)?.clone(), std::mem::take(bytes));
@@ -136,11 +139,13 @@ impl<'n> Arrivals<'n> {
                         *stage = Stage::Decoding(decoding);
                         continue;
                     }
-                    Stage::Encoded(bytes) => self.destination.deliver(to, *sequence, Content::Encoded(bytes))?,
+                    Stage::Encoded(bytes) => {
+                        self.destination.deliver(to, *sequence, charge, Content::Encoded(bytes))?
+                    }
                     Stage::Decoding(decoding) => {
                         let Poll::Ready(decoded) = Pin::new(decoding).poll(cx) else { break };
                         let decoded = decoded.map_err(io::Error::other)??;
-                        self.destination.deliver(to, *sequence, Content::Decoded(decoded))?;
+                        self.destination.deliver(to, *sequence, charge, Content::Decoded(decoded))?;
                     }
                 }
                 backlog.pop_front();
@@ -175,7 +180,7 @@ impl Destination<'_> {
     }
 
     /// Appends a message to the inbox at index `to`. A bulk message has no sequence number.
-    fn deliver(&self, to: u32, sequence: Option<u64>, content: Content<'_>) -> io::Result<()> {
+    fn deliver(&self, to: u32, sequence: Option<u64>, charge: &Charge, content: Content<'_>) -> io::Result<()> {
         let (inbox, config) = (self.inbox(to)?, &self.endpoint.config);
         if config.delivery.is_reliable() && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
             return Err(violation(format!(
@@ -184,7 +189,8 @@ impl Destination<'_> {
             )));
         }
         let (session, connection, sender) = (&*self.session, self.connection, self.sender);
-        inbox.accept(content, &Envelope { config, session, connection, sender, position: to as usize, sequence })
+        inbox
+            .accept(content, &Envelope { config, session, connection, sender, position: to as usize, sequence, charge })
     }
 }
 

@@ -12,6 +12,7 @@ use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
+use super::unread::UnreadBytes;
 use super::versions::{UpgradeOptions, Versions};
 use super::{wire, Delivery, MailboxConfig, Mailboxes, MailboxesInner, Message};
 use crate::host::{self, Channels, Listener};
@@ -98,6 +99,16 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
+    /// Drops arriving messages of more than 16 KiB while those that this node has yet to consume exceed `bytes` bytes.
+    /// By default, only [`MailboxConfig::inbox_capacity`] limits an inbox.
+    ///
+    /// This applies only to relaxed delivery. Otherwise a message stays in its outbox until it is consumed, so the
+    /// sender's [`max_queued_bytes`](Self::max_queued_bytes) limits the receiver too.
+    pub fn max_unread_bytes(mut self, bytes: usize) -> Self {
+        self.routes.limits.max_unread = Some(bytes);
+        self
+    }
+
     /// Adds mailboxes whose inboxes are on this node.
     pub fn local(mut self, indices: impl IntoIterator<Item = K>) -> Self {
         self.local.extend(indices);
@@ -170,6 +181,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         if options.limits.max_message > 0 {
             versions.own.max_message = options.limits.max_message.max(config.max_frame) as u64;
         }
+        let unread = UnreadBytes::new(options.limits.max_unread.filter(|_| !delivery.is_reliable()));
         let book = peers.to_map();
         let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log, options));
         routes.open_outboxes(&book, &config)?;
@@ -185,6 +197,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             sessions: Mutex::default(),
             incarnations,
             message_count: Arc::default(),
+            unread,
             accepted: AtomicUsize::new(0),
             warnings: host::Warnings::default(),
             versions,

@@ -19,6 +19,7 @@ use super::incarnations::Incarnations;
 use super::link::{Link, Traffic};
 use super::session::{ReceiverSession, Sessions, MAX_SESSIONS};
 use super::transport;
+use super::unread::UnreadBytes;
 use super::versions::Versions;
 use super::wire::{self, PeerInfo};
 use super::MailboxConfig;
@@ -50,6 +51,7 @@ pub(super) struct Endpoint {
     pub(super) incarnations: Option<Arc<Incarnations>>,
     /// The total number of messages from other nodes that are waiting in this node's inboxes.
     pub(super) message_count: Arc<AtomicUsize>,
+    pub(super) unread: UnreadBytes,
     /// The number of open inbound connections that have passed authentication. It is limited to
     /// `config.max_connections`.
     pub(super) accepted: AtomicUsize,

@@ -7,6 +7,7 @@ use std::any::Any;
 use std::io;
 
 use super::session::{Arrival, ReceiverSession};
+use super::unread::Charge;
 use super::wire::{self, violation};
 use super::{MailboxConfig, Message};
 use crate::resource::local::queue::Queue;
@@ -47,6 +48,7 @@ pub(super) struct Envelope<'c> {
     pub(super) position: usize,
     /// The sequence number, or `None` for a bulk message, which is never retransmitted.
     pub(super) sequence: Option<u64>,
+    pub(super) charge: &'c Charge,
 }
 
 impl<M: Message> Inbox for Queue<M> {
@@ -59,7 +61,7 @@ impl<M: Message> Inbox for Queue<M> {
     }
 
     fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {
-        let Envelope { config, session, connection, sender, position, sequence } = *envelope;
+        let Envelope { config, session, connection, sender, position, sequence, charge } = *envelope;
         let message: M = match content {
             Content::Encoded(payload) => decode(payload)?,
             Content::Decoded(message) => *message.downcast().expect("an inbox decodes its own type"),
@@ -69,7 +71,7 @@ impl<M: Message> Inbox for Queue<M> {
             // With relaxed delivery, a full inbox drops the message.
             session.if_current(connection, |_| {
                 sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
-                    && self.try_push_from(message, sender).is_ok()
+                    && self.try_push_from(message, sender, charge.origin()).is_ok()
             });
             return Ok(());
         };

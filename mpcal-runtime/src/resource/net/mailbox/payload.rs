@@ -20,6 +20,8 @@ pub(super) struct ByteLimits {
     pub(super) max_message: usize,
     /// The size of the queued messages at which an outbox is full.
     pub(super) max_queued: Option<usize>,
+    /// The size of the unread messages at which a relaxed receiver drops large messages.
+    pub(super) max_unread: Option<usize>,
 }
 
 /// A closure that serializes a message. It runs when the message is due to be sent, so that the critical section does

@@ -166,3 +166,24 @@ fn an_outbox_can_be_limited_in_bytes() {
         host::timeout(SECOND, write(&mut from, 1, 1)).await?
     });
 }
+
+/// The first message is decoded in the background, so the others wait behind it. The later ones wait in the inbox.
+#[test]
+fn a_relaxed_receiver_limits_its_unread_bytes() {
+    let limited = |builder| chunked(builder).max_unread_bytes(50_000);
+    run(&mut calm(1), |_| async move {
+        let (mut from, mut to) = pair("10.0.0.1:7000", Delivery::Relaxed, [chunked, limited]).await;
+        let rounds: [(&[usize], &[usize]); 2] =
+            [(&[5 * MIB, 20_000, 1], &[5 * MIB, 1]), (&[30_000, 30_001, 30_002, 2], &[30_000, 30_001, 2])];
+        for (sent, received) in rounds {
+            for size in sent {
+                write(&mut from, 1, *size).await?;
+            }
+            host::sleep(10 * SECOND).await;
+            for size in received {
+                assert_eq!(read(&mut to, 1).await?, *size);
+            }
+        }
+        Ok(())
+    });
+}
