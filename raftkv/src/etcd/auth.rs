@@ -6,6 +6,8 @@
 //! - A write carries the version of the policy that allowed it, and the state machine rejects it under any other.
 //! - A read is checked again after it has run, when the copy is at least as new as the data that was read.
 //! - An administrative call, and any call that is about to be denied, first waits for the copy to catch up.
+//!
+//! An empty store has authentication disabled, so a server that is recovering or joining catches up before any check.
 
 pub(super) mod needs;
 mod policy;
@@ -27,9 +29,10 @@ pub(super) use self::needs::Need;
 use self::policy::{Policy, User};
 pub use self::token::bootstrap_password;
 use self::token::{Claims, TokenUses};
-use super::error::EtcdError;
+use super::error::{EtcdError, TIMED_OUT};
 use super::EtcdService;
-use crate::raft::{Command, Failure, Outcome, Store};
+use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Failure, Guard, Outcome, Store};
+use crate::store::{self, KeyRange};
 
 /// The name of the policy's entry in the store's `meta` map.
 const ENTRY: Str = Str::literal("auth");
@@ -50,6 +53,8 @@ pub(crate) struct AuthState {
     tokens: TokenUses,
     /// The permits for hashing passwords. Logins must not take all cores from the server.
     hashers: Arc<Semaphore>,
+    /// `true` once the server has recovered its store, and has applied the entry that binds it to its disk.
+    has_joined: AtomicBool,
 }
 
 impl Default for AuthState {
@@ -59,6 +64,7 @@ impl Default for AuthState {
             policy: RwLock::default(),
             tokens: TokenUses::default(),
             hashers: Semaphore::new(cores.div_ceil(2)).into(),
+            has_joined: AtomicBool::new(false),
         }
     }
 }
@@ -153,12 +159,31 @@ impl EtcdService {
 
     /// Checks that `caller` meets all `needs`. Returns the version of the policy that says so.
     pub(super) async fn authorize(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
+        if !needs.is_empty() && !self.auth.has_joined.load(Ordering::Acquire) {
+            Box::pin(self.catch_up(needs)).await.map_err(|_| TIMED_OUT)?;
+        }
         let local = self.check(&self.state.now(), caller, needs);
         match local {
             Ok(version) => Ok(version),
             // The user or the permission may be so new that this server has yet to apply it.
             Err(denial) => self.check(&Box::pin(self.freshest_store()).await.map_err(|_| denial)?, caller, needs),
         }
+    }
+
+    /// Waits until a server that has just started has a policy against which it can check `needs`.
+    async fn catch_up(&self, needs: &[Need]) -> Result<(), Status> {
+        self.handle.recovered().await;
+        let own_disk =
+            self.handle.parts.published.configuration.borrow().members.get(&self.handle.id).map(|own| own.disk);
+        if own_disk.is_some_and(|disk| disk != 0) {
+            self.auth.has_joined.store(true, Ordering::Release);
+        } else if needs.iter().any(|need| matches!(need, Need::Renew(_))) {
+            // A renewal waits for a leader, and is not checked again.
+            self.linearizable_store().await?;
+        } else {
+            self.freshest_store().await?;
+        }
+        Ok(())
     }
 
     /// Checks `needs` again if the policy no longer has the given `version`. Returns the current version.
@@ -180,13 +205,37 @@ impl EtcdService {
         let Some(call) = call else { return submit(command).await };
         loop {
             let version = self.check(&self.state.now(), &call.caller, &call.needs)?;
-            let guard = crate::raft::Guard { name: ENTRY, version };
+            let guard = Guard { name: ENTRY, version };
             let guards: Seq<_> = command.guards.iter().cloned().chain([guard]).collect();
             let outcome = submit(Command { guards, ..command.clone() }).await?;
             // The server has applied the command's entry, so its policy is at least the one that the command met.
             if outcome.failure != Failure::Stale || self.auth.policy(&self.state.now()).0 == version {
                 call.has_written.store(true, Ordering::Relaxed);
                 return Ok(outcome);
+            }
+        }
+    }
+
+    /// Revokes `lease`, provided that the current call may write each key that the lease has at that moment.
+    pub(super) async fn revoke_if_permitted(&self, lease: i64) -> Result<Outcome, Status> {
+        loop {
+            let (version, policy) = self.auth.policy(&self.state.now());
+            let call = CALL.try_with(Arc::clone).ok().filter(|_| policy.is_enabled && lease != 0);
+            let user = call.map(|call| self.user(&policy, &call.caller)).transpose()?.map(|(_, user)| user);
+            let forbidden = user.filter(|user| !user.is_root()).into_iter().flat_map(|user| user.writable.gaps());
+            let conditions = forbidden.map(|KeyRange { from, to, .. }| Condition {
+                from,
+                to,
+                part: ConditionPart::Lease,
+                relation: ConditionRelation::Unequal,
+                value: store::blob(&[]),
+                number: lease,
+            });
+            let command = store::command(conditions.collect(), Seq::from([Action::Revoke { lease }]), Seq::new());
+            let guards = Seq::from([Guard { name: ENTRY, version }]);
+            let outcome = self.run_command(Command { guards, ..command }).await?;
+            if outcome.failure != Failure::Stale {
+                return outcome.met.then_some(outcome).ok_or_else(|| PERMISSION_DENIED.into());
             }
         }
     }

@@ -52,7 +52,7 @@ impl lease_server::Lease for EtcdService {
         &self,
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
-        let outcome = succeeded(self.run(Action::Revoke { lease: request.into_inner().id }).await?)?;
+        let outcome = succeeded(self.revoke_if_permitted(request.into_inner().id).await?)?;
         Ok(Response::new(LeaseRevokeResponse { header: Some(self.header(outcome.revision)) }))
     }
 

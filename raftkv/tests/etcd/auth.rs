@@ -1,7 +1,9 @@
 //! Tests of users, roles and tokens, and of the cluster's secret on the etcd port.
 
 use std::process::Command;
+use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::{stream, StreamExt};
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
@@ -90,6 +92,38 @@ async fn permissions_cover_ranges_transactions_and_leases() {
     }
 }
 
+/// The follower misses the puts, and checks the revocations against its own store while it knows no leader.
+#[tokio::test]
+async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
+    let mut cluster = Cluster::start();
+    let leader = cluster.leader();
+    let (follower, others) = ((leader + 1) % 3, [leader, (leader + 2) % 3]);
+    let root = Gateway::new(cluster.etcd[leader]).enable_auth().await;
+    root.add_user("app").await;
+    root.grant("app", "WRITE", "b", "c").await;
+    root.grant("app", "WRITE", "d", "e").await;
+    let leases = [(1, "a"), (2, "b"), (3, "c"), (4, "d"), (5, "e")];
+    for (id, _) in leases {
+        root.call("lease/grant", json!({ "ID": id, "TTL": 600 })).await.unwrap();
+    }
+    let app = Gateway::new(cluster.etcd[follower]).login("app", "app").await.unwrap();
+    cluster.kill(follower);
+    for (id, key) in leases {
+        root.call("kv/put", json!({ "key": base64(key), "lease": id })).await.unwrap();
+    }
+    others.into_iter().for_each(|server| cluster.signal(server, "-STOP"));
+    cluster.run(follower);
+    let revocations = join_all(leases.map(|(id, _)| app.call("lease/revoke", json!({ "ID": id }))));
+    let resume = async {
+        tokio::time::sleep(Duration::from_millis(300)).await;
+        others.into_iter().for_each(|server| cluster.signal(server, "-CONT"));
+    };
+    let errors = Vec::from_iter(tokio::join!(revocations, resume).0.into_iter().map(Result::err));
+    let denied = || Some(DENIED.to_owned());
+    assert_eq!(errors, [denied(), None, denied(), None, denied()]);
+    assert_eq!(root.call("kv/range", keys("a", "z")).await.unwrap()["count"], "3");
+}
+
 #[tokio::test]
 async fn a_token_ends_with_its_password_or_with_authentication() {
     let node = Node::start(&[]).await;
@@ -148,6 +182,9 @@ async fn a_watch_needs_its_permission_for_as_long_as_it_runs() {
         root.call("kv/put", keys(key, "")).await.unwrap();
     }
     assert_eq!(next().await, (1, 1, String::new()));
+    root.call("auth/user/changepw", json!({ "name": "app", "password": "new" })).await.unwrap();
+    root.call("kv/put", keys("b", "")).await.unwrap();
+    assert_eq!(next().await, (1, 0, format!("rpc error: code = Unauthenticated desc = {INVALID_TOKEN}")));
 }
 
 #[tokio::test]

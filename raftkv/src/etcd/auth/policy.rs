@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::store::{blob, KeyRange};
+
 /// The name of the user and of the role that have every permission.
 pub(super) const ROOT: &str = "root";
 /// The first byte of an encoded policy: the version of its format.
@@ -116,6 +118,18 @@ impl IntervalSet {
             }
         }
         Self(merged)
+    }
+
+    /// Returns the ranges of the keys that the set lacks.
+    pub(super) fn gaps(&self) -> Vec<KeyRange> {
+        let (mut gaps, mut from) = (Vec::new(), blob(&[]));
+        for Interval { start, end } in &self.0 {
+            gaps.push(KeyRange::new(from, Some(blob(start))));
+            let End::Before(end) = end else { return gaps };
+            from = blob(end);
+        }
+        gaps.push(KeyRange::new(from, None));
+        gaps
     }
 
     /// Returns `true` if the set has every key of `interval`.
