@@ -16,6 +16,7 @@ mod maintenance;
 mod members;
 mod port;
 mod range;
+mod range_limit;
 mod retention;
 mod snapshot;
 mod storage;

@@ -186,6 +186,7 @@ impl Options {
         api.max_request_bytes =
             self.number("max-request-bytes", 1..=MAX_REQUEST_BYTES)?.unwrap_or(api.max_request_bytes);
         api.max_txn_ops = count("max-txn-ops", api.max_txn_ops)?;
+        api.max_txn_range_keys = count("max-txn-range-keys", api.max_txn_range_keys)?;
         api.max_connections = count("max-connections", api.max_connections)?;
         api.max_concurrent_streams = count("max-concurrent-streams", api.max_concurrent_streams)?;
         api.max_pending_requests = count("max-pending-requests", api.max_pending_requests)?;

@@ -131,6 +131,7 @@ impl EtcdService {
     }
 
     async fn write_transaction(&self, request: &TxnRequest, command: Command) -> Result<TxnResponse, Status> {
+        self.check_range_keys(&command)?;
         // A compaction may follow the command at once, so keep a store that still has the revisions to read.
         let reads_past = transaction::any(request, |op| matches!(op, Operation::RequestRange(r) if r.revision != 0));
         let before = if reads_past { Some(self.linearizable_store().await?) } else { None };

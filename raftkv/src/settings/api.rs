@@ -19,6 +19,8 @@ pub struct ApiSettings {
     pub max_request_bytes: usize,
     /// The maximum number of operations or comparisons in a transaction.
     pub max_txn_ops: usize,
+    /// The maximum number of keys in the ranges that a writing transaction compares or may read.
+    pub max_txn_range_keys: usize,
     /// The maximum number of open connections of each client protocol.
     pub max_connections: usize,
     /// The maximum number of calls in progress on one connection.
@@ -50,6 +52,7 @@ impl Default for ApiSettings {
             advertised_urls: Vec::new(),
             max_request_bytes: 1536 << 10,
             max_txn_ops: 128,
+            max_txn_range_keys: 1_000_000,
             max_connections: 65_536,
             max_concurrent_streams: 65_536,
             max_pending_requests: 16_384,

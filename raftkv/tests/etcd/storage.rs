@@ -143,6 +143,23 @@ async fn requests_have_etcds_limits() {
     assert_eq!(error.message(), "etcdserver: duplicate key given in txn request");
 }
 
+#[tokio::test]
+async fn a_writing_transaction_has_a_limit_on_the_keys_in_its_ranges() {
+    let mut single = Single::start(|settings| settings.api.max_txn_range_keys = 4).await;
+    put(&mut single.etcd, "a", 1).await;
+    put(&mut single.etcd, "b", 1).await;
+    let both = || Request::RequestRange(RangeRequest { range_end: "z".into(), limit: 1, ..get("a", 0) });
+    let nested = Request::RequestTxn(TxnRequest { failure: operations([both()]), ..Default::default() });
+    let reads = [both(), nested, Request::RequestRange(get("a", 0))];
+    let compare = vec![Compare { key: "a".into(), range_end: "z".into(), ..Default::default() }];
+    let reading = TxnRequest { success: operations(reads), compare, ..Default::default() };
+    single.etcd.kv.txn(reading.clone()).await.expect("a read-only transaction has no limit");
+    let writing = TxnRequest { failure: operations([Request::RequestPut(put_request("a", 1))]), ..reading };
+    let error = single.etcd.kv.txn(writing.clone()).await.expect_err("the ranges have too many keys");
+    assert!(error.message().contains("have 6 keys, but --max-txn-range-keys is 4"), "{error}");
+    single.etcd.kv.txn(TxnRequest { compare: Vec::new(), ..writing }).await.expect("four keys are within the limit");
+}
+
 /// Describes each operation by its revision and, for a read, the sizes of the values that it found.
 fn describe(response: &TxnResponse) -> String {
     let describe = |response: &Response| match response {

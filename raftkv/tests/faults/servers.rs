@@ -189,7 +189,9 @@ impl Servers {
             // Without these flags, etcd 3.4 has no pre-votes, and delays each change of its members by five seconds.
             System::Etcd => flags.extend(["--pre-vote", "--strict-reconfig-check=false"].map(str::to_owned)),
             // A short log forces restarted servers to catch up from a snapshot.
-            System::Raftkv | System::ClusterFile => flags.push("--snapshot-count=50".to_owned()),
+            System::Raftkv | System::ClusterFile => {
+                flags.extend(["--snapshot-count=50", "--max-txn-range-keys=1000000000"].map(str::to_owned));
+            }
         }
         flags
     }
