@@ -25,6 +25,7 @@ use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
 use crate::gateway_access::GatewayAccess;
 use crate::handle::HandleParts;
+use crate::leaderless;
 use crate::network::{ClientAddresses, Network};
 use crate::raft::{self, Constants, ServerParameters, NOBODY};
 use crate::read_lease::{Promise, Promised};
@@ -96,7 +97,8 @@ impl Server {
         constants.check_production()?;
         check_timeouts(settings)?;
         let data = DataDirectory::open(settings, &constants)?;
-        let channels = Arc::new(Channels::new(listen(&settings.listen_peers, settings).await?));
+        let listener = listen(&settings.listen_peers, settings).await?;
+        let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
         let (id, own) = identify(settings, &data, &port).await?;
         let origin = data.origin(id, settings, &constants)?;
@@ -111,7 +113,7 @@ impl Server {
 
         let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
         let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
-        let (inbox, send) = peers::link(&port, id, &own, &settled)?;
+        let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
         let (mark, publisher) = progress::open(&settings.data, origin.0.identity.disk, &machine, &settled)
             .with_context(|| format!("cannot open the applied index in {}", settings.data.display()))?;
         let (requests, queue) = input(MAX_REQUESTS);
@@ -152,6 +154,7 @@ impl Server {
         tasks.spawn(port.clone().follow(configuration.clone()));
         tasks.spawn(join::Lookup::for_member(&port)?.answer(configuration.clone()));
         tasks.spawn(handle.clone().follow_leadership());
+        tasks.spawn(leaderless::warn(handle.clone(), settings.clone()));
         let client_urls = all.api.advertised_urls.clone();
         tasks.spawn(handle.clone().publish(Details { client_urls, ..Details::initial(&own, settings) }));
 

@@ -92,9 +92,11 @@ pub(crate) async fn status(connection: &Connection) -> Result<()> {
     for (id, status) in all {
         let address = address(&client, id);
         match status {
-            Ok(Status { leader, term, last, snapshot, .. }) => {
+            Ok(Status { server, leader, term, last, snapshot, .. }) => {
                 let role = match leader {
-                    Some(leader) if leader == id => "leads".to_owned(),
+                    // A server without a cluster file presents itself as server 1, whatever its member id.
+                    Some(leader) if leader == server => "leads".to_owned(),
+                    Some(leader) if server != id => format!("follows member {leader:x}"),
                     Some(leader) => format!("follows {leader}"),
                     None => "knows no leader".to_owned(),
                 };

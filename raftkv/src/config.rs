@@ -145,11 +145,13 @@ pub fn load_settings(path: &Path, id: i64, options: &mut Options) -> Result<Sett
     let ports =
         network.get(&id).with_context(|| format!("{}: there is no server {id}, only 1 to {count}", cluster.source))?;
     let mut settings = cluster.settings(&network, id)?;
-    settings.storage.history = history;
     let url = |address: &Address| Url { address: address.clone(), is_secure: options.text("cert-file").is_some() };
     let (listen, advertise): (Vec<_>, Vec<_>) =
         ports.etcd.iter().map(|port| (url(&port.listen), url(&port.advertised))).unzip();
     options.apply(&mut settings, &listen, &advertise).with_context(|| path.display().to_string())?;
+    // If nothing compacts the history, it needs a limit, or it would fill the store.
+    let is_compacted = settings.storage.auto_compaction.is_some() || network.values().any(|ports| ports.etcd.is_some());
+    settings.storage.history = history.or((!is_compacted).then_some(HISTORY));
     Ok(settings)
 }
 

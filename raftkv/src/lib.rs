@@ -19,6 +19,7 @@ mod fnv;
 mod gateway;
 mod gateway_access;
 mod handle;
+mod leaderless;
 pub mod network;
 mod read_lease;
 pub mod settings;

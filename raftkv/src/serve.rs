@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use metrics_exporter_prometheus::PrometheusBuilder;
+use mpcal_runtime::Error;
 use raftkv::cluster::Server;
 use raftkv::config;
 use raftkv::settings::Settings;
@@ -40,9 +41,19 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
         eprintln!("{ready}");
         notify_systemd();
     });
-    server.node().run().await?;
+    server.node().run().await.map_err(without_step)?;
     eprintln!("server {name} has shut down; all data is on disk");
     Ok(())
+}
+
+/// Removes the name of the model's step from a resource's error, which is meant for the operator.
+fn without_step(error: Error) -> anyhow::Error {
+    if let Error::In { cause, .. } = &error {
+        if let Error::Resource(problem) = &**cause {
+            return anyhow::Error::msg(problem.clone());
+        }
+    }
+    error.into()
 }
 
 /// Describes the addresses on which the server listens.

@@ -20,11 +20,19 @@ use tokio::time::Instant;
 use super::forbidden;
 use super::members::Details;
 use crate::raft::{self, Configuration, Envelope, Message};
-use crate::settings::{ConsensusSettings, InitialMember};
+use crate::settings::{ConsensusSettings, InitialMember, StorageSettings};
 use crate::topology;
 
 /// The size of the messages that may wait for one peer, in bytes. Further messages are dropped.
 const MAX_QUEUED_BYTES: usize = 32 << 20;
+/// The size of the large messages that may wait for this server, in bytes. Further large messages are dropped.
+const MAX_UNREAD_BYTES: usize = 64 << 20;
+/// The size of the largest message as a multiple of the quota. A snapshot holds each past value twice, and also the
+/// sessions' results.
+const QUOTAS_PER_MESSAGE: u64 = 4;
+/// The advice for a peer that connects without naming a channel.
+pub(crate) const FOREIGN_PEER_ADVICE: &str = "if it runs raftkv's release b166118, stop all servers and upgrade them \
+                                              together; otherwise check that only members use this peer address";
 /// The shortest interval between two warnings about servers of another cluster.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -142,13 +150,17 @@ pub(crate) fn link(
     port: &PeerPort,
     id: i64,
     own: &InitialMember,
+    storage: &StorageSettings,
     settled: &Shared<Configuration>,
 ) -> Result<(Inbox, Outbox)> {
+    // A lowered quota must not keep a snapshot of the existing store from being sent.
+    let quota = storage.quota_bytes.max(StorageSettings::default().quota_bytes);
     let mailboxes = Mailboxes::builder(&port.config)
         .channel(&port.channels()?, "raft")
-        .max_message(usize::MAX >> 1)
+        .max_message(quota.saturating_mul(QUOTAS_PER_MESSAGE).try_into().unwrap_or(usize::MAX))
         .bulk(|(_, _, envelope): &Packet| matches!(envelope.message, Message::InstallSnapshot { .. }))
         .max_queued_bytes(MAX_QUEUED_BYTES)
+        .max_unread_bytes(MAX_UNREAD_BYTES)
         .local([id])
         .peers(&port.peers)
         .open()?;

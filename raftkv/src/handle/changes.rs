@@ -145,7 +145,7 @@ impl Handle {
     /// Fails if `id` is not a voter, or has not become the leader within five seconds.
     pub async fn move_leader(&self, id: i64) -> Result<(), ChangeError> {
         self.read_barrier().await.map_err(|_| ChangeError::TimedOut)?;
-        let mut leadership = self.leadership();
+        let (mut leadership, mut settled) = (self.leadership(), self.parts.published.configuration.subscribe());
         let moved = async {
             while self.leader() != Some(id) {
                 let configuration = self.parts.configuration.load();
@@ -154,8 +154,13 @@ impl Handle {
                 }
                 self.order((MOVE_LEADER, id, Details::default()), &configuration);
                 // The leader takes no writes during an attempt, so leave it time between attempts.
-                let has_moved = leadership.wait_for(|leadership| leadership.leader == Some(id));
-                let _ = host::timeout(TRANSFER_TIMEOUT / 3, has_moved).await.is_ok();
+                tokio::select! {
+                    biased;
+                    _ = leadership.wait_for(|leadership| leadership.leader == Some(id)) => {}
+                    // The leader drops a request that names an older configuration.
+                    _ = settled.wait_for(|settled| settled.index > configuration.index) => {}
+                    () = host::sleep(TRANSFER_TIMEOUT / 3) => {}
+                }
             }
             Ok(())
         };

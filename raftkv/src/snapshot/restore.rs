@@ -103,7 +103,8 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         }
         return Err(error);
     }
-    say!("restored {key_count} keys at revision {revision} into {}", settings.data.display());
+    let keys = if key_count == 1 { "key" } else { "keys" };
+    say!("restored {key_count} {keys} at revision {revision} into {}", settings.data.display());
     Ok(())
 }
 

@@ -2,12 +2,14 @@
 //! addresses are only parsed, never bound.
 
 use std::fs;
-use std::time::Duration;
+use std::io::Write;
+use std::net::TcpStream;
+use std::time::{Duration, Instant};
 
 use raftkv::config::{self, Options};
 use raftkv::settings::{AutoCompaction, Settings};
 
-use crate::cluster::{free_port, raftkv, text, TIMEOUT};
+use crate::cluster::{free_port, raftkv, text, Cluster, TIMEOUT};
 use crate::node::{get, settings};
 
 fn flags(line: &str) -> anyhow::Result<Settings> {
@@ -119,8 +121,36 @@ fn a_cluster_file_is_validated() {
     let local = "etcd = '127.0.0.1:2379'";
     load(&(server("a:1", "a:2", local) + &server("b:1", "b:2", local))).unwrap();
     let settings = load(&format!("[options]\nmax-txn-ops = 5\n{one}")).unwrap();
-    assert_eq!((settings.api.max_txn_ops, settings.storage.history), (5, None));
-    assert_eq!(load(&format!("history = 7\n{one}")).unwrap().storage.history, Some(7));
+    assert_eq!(settings.api.max_txn_ops, 5);
+}
+
+#[test]
+fn the_history_has_a_default_limit_if_nothing_can_compact_it() {
+    let (plain, with_etcd) = (server("a:1", "a:2", ""), server("b:1", "b:2", "etcd = 'b:3'"));
+    for (text, expected) in [
+        (plain.clone(), Some(10_000)),
+        (format!("{plain}{with_etcd}"), None),
+        (format!("[options]\nauto-compaction-retention = '1h'\n{plain}"), None),
+        (format!("history = 7\n{with_etcd}"), Some(7)),
+    ] {
+        assert_eq!(load(&text).unwrap().storage.history, expected, "{text}");
+    }
+}
+
+#[test]
+fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
+    let mut cluster = Cluster::stopped();
+    cluster.run(0);
+    // That release begins with the length of its `Hello` frame, the frame's variant and the magic bytes.
+    let mut peer = TcpStream::connect(("127.0.0.1", cluster.ports[0])).unwrap();
+    peer.write_all(b"\0\0\0\x16\0MPCL").unwrap();
+    let start = Instant::now();
+    for explanation in ["b166118, stop all servers and upgrade", "check that a majority of the voters runs"] {
+        while !fs::read_to_string(cluster.path("server-0.log")).unwrap().contains(explanation) {
+            assert!(start.elapsed() < TIMEOUT, "the log lacks `{explanation}`");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
 }
 
 #[test]

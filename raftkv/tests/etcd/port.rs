@@ -170,6 +170,10 @@ async fn a_learner_answers_only_from_its_own_state() {
     assert_eq!(gateway.call("maintenance/status", json!({})).await.unwrap()["isLearner"], true);
     assert_eq!(get(learner.port, "/readyz").await.0, 503);
     assert_eq!(get(learner.port, "/readyz?exclude=non_learner").await.0, 200);
+    // An operator's list of endpoints may already include the learner.
+    let members = gateway.call("cluster/member/list", json!({})).await.unwrap()["members"].clone();
+    let own = members.as_array().unwrap().iter().find(|member| member["isLearner"] == true).unwrap();
+    gateway.call("cluster/member/promote", json!({ "ID": own["ID"] })).await.unwrap();
 }
 
 #[tokio::test]
