@@ -206,7 +206,7 @@ async fn write_once_healed(world: &World, cluster: &Cluster) -> Result<()> {
 fn check_liveness<F: Future<Output = Result<()>>>(
     seeds: u64,
     liveness: Option<Liveness>,
-    workload: fn(World, Arc<Cluster>, Arc<Mutex<Observer>>) -> F,
+    workload: impl Fn(World, Arc<Cluster>, Arc<Mutex<Observer>>) -> F,
 ) {
     simulation::check(seeds, |mut simulation| {
         let mut cluster = cluster(simulation.seed(), &[5], false);
@@ -238,6 +238,27 @@ fn a_leader_without_a_quorum_does_not_block_an_election() {
         world.inject(PermanentFault::Partition(name(0), name(3)));
         write_once_healed(&world, &cluster).await
     });
+}
+
+/// One follower loses its link from the leader, or its links from all servers, and so times out again and again.
+#[test]
+fn a_follower_with_a_broken_link_does_not_depose_the_leader() {
+    for lost_links in [1, 4] {
+        let workload = move |world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>| async move {
+            Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "first").await?;
+            host::sleep(Duration::from_millis(200)).await;
+            let servers = observer.lock().servers.clone();
+            let leader = &servers[&servers[&1].leader().expect("a put needs a leader")];
+            let (term, name) = (leader.term(), |offset: i64| format!("server {}", (leader.id - 1 + offset) % 5 + 1));
+            for other in 0..lost_links {
+                world.inject(PermanentFault::InboundPartition(name(4), name(other)));
+            }
+            host::sleep(Duration::from_secs(2)).await;
+            assert_eq!((leader.leader(), leader.term()), (Some(leader.id), term));
+            Ok(())
+        };
+        check_liveness(1, None, workload);
+    }
 }
 
 /// Server 3's name is missing at first. Later, servers 2 and 3 vanish, and server 3 returns with its log at another

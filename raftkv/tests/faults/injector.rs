@@ -13,7 +13,7 @@ use futures_util::{stream, StreamExt};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
-use raftkv::etcd::api::{PutRequest, WatchCreateRequest, WatchRequest};
+use raftkv::etcd::api::{PutRequest, RangeRequest, WatchCreateRequest, WatchRequest};
 use tokio::time::{sleep, timeout};
 use tonic::metadata::MetadataValue;
 use tonic::Request;
@@ -240,7 +240,8 @@ async fn hold(servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
     Ok(start.elapsed())
 }
 
-/// Cuts `server` off from its peers until it has ended a watch that requires a leader. Returns the time that it was.
+/// Cuts `server` off from its peers until it has ended a watch that requires a leader, and has answered a
+/// serializable read. Returns the duration.
 async fn isolate(server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
     let mut client = WatchClient::new(servers.endpoints.channels[server].clone());
     let open = async || {
@@ -261,6 +262,12 @@ async fn isolate(server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<
         Ok(Err(_)) if servers.all[server].on_exit == OnExit::Restart => {}
         Ok(other) => bail!("a watch that requires a leader got {other:?} instead of the error `no leader`"),
         Err(_) => bail!("a watch that requires a leader is still open after {TIMEOUT:?} without a quorum"),
+    }
+    if servers.all[server].on_exit != OnExit::Restart {
+        let mut client = KvClient::new(servers.endpoints.channels[server].clone());
+        let range = RangeRequest { key: "progress".into(), serializable: true, ..RangeRequest::default() };
+        let read = async || Ok(client.range(range.clone()).await?);
+        servers.until("the isolated server answers a serializable read", read).await?;
     }
     hold(servers, rng).await?;
     servers.links.block([]);

@@ -20,6 +20,7 @@ mod injector;
 mod kubernetes;
 mod leases;
 mod links;
+mod long_requests;
 mod members;
 mod patroni;
 mod process;
