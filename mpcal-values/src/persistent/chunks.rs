@@ -14,6 +14,9 @@ use imbl::Vector;
 /// than insertions.
 pub(crate) const CHUNK: usize = 64;
 
+/// The maximum number of chunks that are collected one by one to form a part of a collection.
+const MAX_COLLECTED: usize = 32;
+
 /// Returns the maximum number of items in a chunk of a list: the largest power of two that fits into 1 KiB, clamped to
 /// the range from 8 to 64.
 ///
@@ -261,12 +264,19 @@ impl Chunks {
 
     /// Keeps only the chunks with indices in `from..to`.
     pub(crate) fn retain_range(&mut self, from: usize, to: usize) {
+        if (from, to) == (0, self.len()) {
+            return;
+        }
         let last = to.checked_sub(1).filter(|last| *last >= from).and_then(|last| self.get(last)).cloned();
         match (last, &mut *self) {
             (None, _) => *self = Self::new(),
             (Some(last), Self::Several(Some(several))) => {
-                // `Vector::slice` needs mutable access, so it is called on a clone.
-                let others = several.others.clone().slice(from..to - 1);
+                let others = match to - from {
+                    // Slicing copies a path of the tree at each end, which costs more than collecting a few chunks.
+                    ..=MAX_COLLECTED => (from..to - 1).filter_map(|at| several.others.get(at)).cloned().collect(),
+                    // `Vector::slice` needs mutable access, so it is called on a clone.
+                    _ => several.others.clone().slice(from..to - 1),
+                };
                 *self = Self::from_several(Several { others, last });
             }
             (Some(_), _) => {}

@@ -207,8 +207,14 @@ impl<T: Data> Seq<T> {
         let len = self.len();
         assert!(from <= to && to <= len, "the range {from}..{to} is invalid for a sequence of length {len}");
         let mut items = self.items.clone();
-        items.truncate(to);
-        items.skip(from);
+        // Cutting off the larger part first leaves little for the second cut.
+        if from > len - to {
+            items.skip(from);
+            items.truncate(to - from);
+        } else {
+            items.truncate(to);
+            items.skip(from);
+        }
         Self { items, origin: self.origin.part(from, to) }
     }
 
