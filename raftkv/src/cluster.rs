@@ -121,7 +121,7 @@ impl Server {
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
         let ((order, orders), (beat, heartbeat)) = (input(MAX_ORDERS), input(1));
         let (removed, is_removed) = signal::channel(false);
-        let sessions = Arc::new(Sessions::new(constants.clone(), requests.output()));
+        let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
             leases: std::sync::OnceLock::new(),
             vote: data.vote.clone(),
@@ -323,17 +323,19 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
 }
 
 /// Triggers a heartbeat shortly after the leader has applied entries, so that the followers' watches see them promptly.
-/// The heartbeat is skipped if the log has grown meanwhile, because replication also carries the commit index.
+/// The heartbeat is skipped while the log grows or has unapplied entries, because replication also carries the commit
+/// index, and applying those entries triggers the next check.
 async fn trigger_early_heartbeats(server: Handle, beat: InputSender<bool>) {
+    let last_index = || server.parts.snapshot.load().from + server.parts.log.load().len() as i64;
     let (mut leader_version, mut machine_version) = (0, 0);
     loop {
         while server.leader() != Some(server.id) {
             leader_version = server.leader.changed(leader_version).await;
         }
         machine_version = server.machine.changed(machine_version).await;
-        let length = server.parts.log.load().len();
+        let last = last_index();
         host::sleep(EARLY_HEARTBEAT_DELAY).await;
-        if server.parts.log.load().len() == length {
+        if server.applied_index() >= last && last_index() <= last {
             let _ = beat.try_send(false);
         }
     }

@@ -44,7 +44,12 @@ impl LocalStore {
     }
 
     pub(crate) fn now(&self) -> Store {
-        self.machine.load().store
+        self.inspect(Store::clone)
+    }
+
+    /// Calls `inspect` with the current store, without cloning it. `inspect` must be quick, and must not use `self`.
+    pub(crate) fn inspect<R>(&self, inspect: impl FnOnce(&Store) -> R) -> R {
+        self.machine.inspect(|machine| inspect(&machine.store))
     }
 
     /// Returns the keys in `range` as they were at `revision`, which must be between the compacted and the current

@@ -34,7 +34,7 @@ pub struct Sleep(Pin<Box<tokio::time::Sleep>>);
 
 impl Sleep {
     /// Moves the deadline to `at`.
-    pub(crate) fn reset(&mut self, at: Instant) {
+    pub fn reset(&mut self, at: Instant) {
         self.0.as_mut().reset(with(|host| host.runtime_clock(at)));
     }
 

@@ -7,7 +7,8 @@
 //! - A read is checked again after it has run, when the copy is at least as new as the data that was read.
 //! - An administrative call, and any call that is about to be denied, first waits for the copy to catch up.
 //!
-//! An empty store has authentication disabled, so a server that is recovering or joining catches up before any check.
+//! An empty store has authentication disabled, so before any check, a server recovers its own store. A server that is
+//! joining also catches up with the leader, if it knows one.
 
 pub(super) mod needs;
 mod policy;
@@ -188,10 +189,9 @@ impl EtcdService {
 
     /// Checks `needs` again if the policy no longer has the given `version`. Returns the current version.
     pub(super) fn reauthorize(&self, caller: &Caller, needs: &[Need], version: i64) -> Result<i64, EtcdError> {
-        let store = self.state.now();
-        match store.meta.get(&ENTRY).map_or(0, |entry| entry.version) == version {
+        match self.state.inspect(|store| store.meta.get(&ENTRY).map_or(0, |entry| entry.version)) == version {
             true => Ok(version),
-            false => self.check(&store, caller, needs),
+            false => self.check(&self.state.now(), caller, needs),
         }
     }
 

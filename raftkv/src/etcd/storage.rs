@@ -36,7 +36,7 @@ impl EtcdService {
     pub(super) async fn within_quota(&self, outcome: Outcome) -> Result<Outcome, Status> {
         if outcome.failure == Failure::NoSpace && self.alarms().is_empty() {
             // If this fails, the next command that exceeds the quota tries again.
-            if let Ok(true) = self.set_alarm(self.header(0).member_id, true).await {
+            if let Ok(true) = Box::pin(self.set_alarm(self.header(0).member_id, true)).await {
                 tracing::warn!(
                     "the store has reached its quota, and refuses writes: delete keys, compact the history or raise \
                      --quota-backend-bytes, then run `etcdctl alarm disarm`"

@@ -177,6 +177,13 @@ impl<T: Data> Shared<T> {
         self.0.value.lock().clone()
     }
 
+    /// Calls `inspect` with the last committed value, without cloning it.
+    ///
+    /// Commits and other readers wait meanwhile, so `inspect` must be quick, and must not access this variable.
+    pub fn inspect<R>(&self, inspect: impl FnOnce(&T) -> R) -> R {
+        inspect(&self.0.value.lock())
+    }
+
     /// Waits until the variable's version differs from `seen`, and returns the new version. This method is for code
     /// that runs outside critical sections.
     ///
