@@ -1096,7 +1096,9 @@ ReadFor(machine, index, request) ==
                 done = Entries(snapshot, all, applied + 1, BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes));
                 before = settled;
                 served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
-            machine := CarryOutAll(machine, applied + 1, done);
+            \* The two machines are equal if the indices are. The stored one tracks its changes, which spares the next
+            \* snapshot a comparison of the whole store.
+            machine := CarryOutAll(IF applied = snapshot.index THEN snapshot.machine ELSE machine, applied + 1, done);
             applied := applied + Len(done);
             settled := Newest(before, done);
             mark := [index |-> applied, term |-> done[Len(done)].term, commit |-> commit];
@@ -1128,11 +1130,11 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
-          \* snapshot are written in one record.
+          \* Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
+          \* written in one record, which delays all requests behind it.
           await applied <= Last(snapshot, log);
           with (end = EndAt(snapshot, log, applied)) {
-            await applied - snapshot.from > 2 * Keep \/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 8;
+            await applied - snapshot.from > 2 * Keep \/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 64;
             with (from = Max(applied - Keep, Within(snapshot, log, snapshot.from, applied, end - KeepBytes))) {
               snapshot := [Behind(snapshot, log, from) EXCEPT !.index = applied, !.machine = machine]
               || log := Entries(snapshot, log, from + 1, Last(snapshot, log));
@@ -2656,8 +2658,12 @@ ReadFor(machine, index, request) ==
                                        BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes))
                        before == settled
                        served == SelectSeq(done, LAMBDA entry : entry.origin = self)
+                       \* The two machines are equal if the indices are. The stored one tracks its changes, which spares
+                       \* the next snapshot a comparison of the whole store.
                        state == [old EXCEPT
-                                  !.machine = CarryOutAll(machine, applied + 1, done),
+                                  !.machine = CarryOutAll(IF applied = snapshot.index THEN snapshot.machine
+                                                          ELSE machine,
+                                                          applied + 1, done),
                                   !.applied = applied + Len(done),
                                   !.settled = Newest(before, done)]
                        \* Write mark via Marked
@@ -2735,11 +2741,11 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
-          \* snapshot are written in one record.
+          \* Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
+          \* written in one record, which delays all requests behind it.
           await applied <= Last(snapshot, log);
           with (end2 = EndAt(snapshot, log, applied)) {
-            await applied - snapshot.from > 2 * Keep \/ end2 - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 8;
+            await applied - snapshot.from > 2 * Keep \/ end2 - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 64;
             with (from2 = Max(applied - Keep, Within(snapshot, log, snapshot.from, applied, end2 - KeepBytes))) {
               snapshot := [Behind(snapshot, log, from2) EXCEPT !.index = applied, !.machine = machine]
               || log := Entries(snapshot, log, from2 + 1, Last(snapshot, log));

@@ -157,6 +157,16 @@ IsMet(keys, condition) ==
 
 AreMet(keys, conditions) == \A i \in 1..Len(conditions) : IsMet(keys, conditions[i])
 
+\* The keys on which the conditions of `command` depend. A command that revokes a lease unless that has keys in some
+\* ranges depends only on the keys of the lease, however large the ranges are.
+Compared(store, command) ==
+  LET lease == command.then[1].lease
+      Excludes(condition) == condition.part = "lease" /\ condition.relation = "unequal" /\ condition.number = lease
+  IN IF /\ command.conditions # <<>> /\ Len(command.then) = 1 /\ command.then[1].op = Revoke /\ lease # 0
+        /\ \A i \in 1..Len(command.conditions) : Excludes(command.conditions[i])
+     THEN IF lease \in DOMAIN store.leases THEN [key \in store.leases[lease].keys |-> store.keys[key]] ELSE Nothing
+     ELSE store.keys
+
 \* The actions `from` to `to` of a list, with each nested transaction replaced by the branch that `met` selects.
 RECURSIVE Flattened(_, _, _, _, _)
 Flattened(nested, met, actions, from, to) ==
@@ -378,7 +388,7 @@ NoOutcome == [met |-> FALSE, nested |-> <<>>, failure |-> Refused, revision |-> 
 \* Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
 \* store before the command.
 Run(store, command) ==
-  LET met == AreMet(store.keys, command.conditions)
+  LET met == AreMet(Compared(store, command), command.conditions)
       nested == [i \in 1..Len(command.nested) |-> AreMet(store.keys, command.nested[i].conditions)]
       branch == IF met THEN command.then ELSE command.otherwise
       actions == IF command.nested = <<>> THEN branch ELSE Flattened(command.nested, nested, branch, 1, Len(branch))

@@ -10,12 +10,12 @@ use crate::{model, store};
 const WINDOW: i64 = 256;
 /// The maximum number of Raft log entries that a server applies to its store in one atomic step. The model applies them
 /// with the operator `CarryOutAll`, which recurses once per entry, so this limit bounds the recursion depth.
-const BATCH: i64 = 32;
+const BATCH: i64 = 64;
 /// The maximum size of the entries that the leader sends to a follower without an acknowledgement, in bytes.
 const WINDOW_BYTES: i64 = 4 << 20;
 /// The maximum size of the entries that a server applies in one step, in bytes.
 const BATCH_BYTES: i64 = 1 << 20;
-/// The size of the applied entries that compaction retains, in bytes. It runs after every eighth of this size.
+/// The size of the applied entries that compaction retains, in bytes. It runs after every 64th of this size.
 const KEEP_BYTES: i64 = 16 << 20;
 /// The default for the minimum number of past revisions that stay available to reads and watches.
 pub(crate) const HISTORY: i64 = 10_000;

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xbb41_8790_2ba7_e7be);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xebfd_fc50_a7d0_3ec9);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -63,7 +63,7 @@ mod model {
 
     /// The commands of one kind. `Swap` is a compare-and-swap, and the other kinds are named after their main action.
     ///
-    /// `Swap == "swap"`, store.tla:514
+    /// `Swap == "swap"`, store.tla:524
     pub const SWAP: rt::Str = rt::Str::literal("swap");
 
     /// `Nest == "nest"`, store.tla:66
@@ -119,27 +119,27 @@ mod model {
     /// A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
     /// first.
     ///
-    /// `SmallContent == 1024`, store.tla:266
+    /// `SmallContent == 1024`, store.tla:276
     pub const SMALL_CONTENT: i64 = 1024;
 
     /// The limits on the number and the size of the revisions in `discarded`.
     ///
-    /// `MaxDiscarded == 4096`, store.tla:281
+    /// `MaxDiscarded == 4096`, store.tla:291
     pub const MAX_DISCARDED: i64 = 4096;
 
-    /// `MaxDiscardedSize == 8388608`, store.tla:282
+    /// `MaxDiscardedSize == 8388608`, store.tla:292
     pub const MAX_DISCARDED_SIZE: i64 = 8388608;
 
-    /// `MaxBulk == 16777216`, store.tla:420
+    /// `MaxBulk == 16777216`, store.tla:430
     pub const MAX_BULK: i64 = 16777216;
 
-    /// `Grace == 256`, store.tla:421
+    /// `Grace == 256`, store.tla:431
     pub const GRACE: i64 = 256;
 
     /// An outcome is large above `SmallOutcome` bytes. Large outcomes lose their results once they exceed `MaxBulk` bytes
     /// together, but not during the next `Grace` log entries, within which the server sends its first reply.
     ///
-    /// `SmallOutcome == 1024`, store.tla:419
+    /// `SmallOutcome == 1024`, store.tla:429
     pub const SMALL_OUTCOME: i64 = 1024;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -274,7 +274,7 @@ mod model {
                 keep: 99,
                 window_bytes: 99,
                 batch_bytes: 99,
-                keep_bytes: 99,
+                keep_bytes: 999,
                 asking: rt::Set::from([
                     rt::Str::literal("put"),
                     rt::Str::literal("get"),
@@ -498,7 +498,7 @@ mod model {
             )
         }
 
-        /// `Workload`, store.tla:516
+        /// `Workload`, store.tla:526
         pub fn workload(
             &self,
             kind: &rt::Str,
@@ -574,7 +574,7 @@ mod model {
             )
         }
 
-        /// `PutOf`, store.tla:482
+        /// `PutOf`, store.tla:492
         pub fn put_of(&self, key: &Blob, value: &Blob, lease: i64) -> Action {
             Action::Put {
                 key: key.clone(),
@@ -587,7 +587,7 @@ mod model {
             }
         }
 
-        /// `Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]`, store.tla:481
+        /// `Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]`, store.tla:491
         pub fn r#do(&self, action: &Action) -> Command {
             Command {
                 reads: action.op() == ActionOp::Get,
@@ -595,7 +595,7 @@ mod model {
             }
         }
 
-        /// `DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]`, store.tla:480
+        /// `DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]`, store.tla:490
         pub fn do_all(&self, actions: &rt::Seq<Action>) -> Command {
             Command {
                 then: actions.clone(),
@@ -613,7 +613,7 @@ mod model {
         /// - `released` marks a log entry that an earlier release wrote. Its effect must equal the conversion of the effect that
         /// it had in that release, because servers migrate snapshots of different positions in the log.
         ///
-        /// `NoCommand`, store.tla:370
+        /// `NoCommand`, store.tla:380
         pub fn no_command(&self) -> Command {
             Command {
                 reads: false,
@@ -627,7 +627,7 @@ mod model {
             }
         }
 
-        /// `SwapOf`, store.tla:486
+        /// `SwapOf`, store.tla:496
         pub fn swap_of(&self, key: &Blob, value: &Blob) -> Command {
             Command {
                 conditions: rt::Seq::<
@@ -649,7 +649,7 @@ mod model {
 
         /// A command that changes `key` twice, the first time in a nested transaction.
         ///
-        /// `NestOf`, store.tla:493
+        /// `NestOf`, store.tla:503
         pub fn nest_of(&self, key: &Blob, released: bool) -> rt::Eval<Command> {
             Ok(Command {
                 released,
@@ -703,7 +703,7 @@ mod model {
             })
         }
 
-        /// `LeaseCommands`, store.tla:501
+        /// `LeaseCommands`, store.tla:511
         pub fn lease_commands(
             &self,
             keys: &rt::Set<Blob>,
@@ -739,7 +739,7 @@ mod model {
             )
         }
 
-        /// `QuotaCommands`, store.tla:507
+        /// `QuotaCommands`, store.tla:517
         pub fn quota_commands(
             &self,
             values: &rt::Set<Blob>,
@@ -802,7 +802,7 @@ mod model {
         /// The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
         /// why it was not applied, the resulting revision, the result of each action, and the size of the results.
         ///
-        /// `NoOutcome`, store.tla:376
+        /// `NoOutcome`, store.tla:386
         pub fn no_outcome(&self) -> Outcome {
             Outcome {
                 met: false,
@@ -1051,7 +1051,7 @@ mod model {
         /// A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
         /// `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
         ///
-        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:447
+        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:457
         pub fn no_request(&self) -> Request {
             Request {
                 client: NOBODY,
@@ -1330,7 +1330,7 @@ mod model {
             }
         }
 
-        /// `CarryOutAll`, store.tla:460
+        /// `CarryOutAll`, store.tla:470
         pub fn carry_out_all(
             &self,
             machine: Machine,
@@ -1353,7 +1353,7 @@ mod model {
 
         /// Applies the request of log entry `index`, unless it is a no-op, a duplicate or possibly from an evicted session.
         ///
-        /// `CarryOut`, store.tla:452
+        /// `CarryOut`, store.tla:462
         pub fn carry_out(
             &self,
             machine: Machine,
@@ -1386,12 +1386,12 @@ mod model {
             )
         }
 
-        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:449
+        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:459
         pub fn is_done(&self, machine: &Machine, request: &Request) -> bool {
             self.session(machine, request.client).number >= request.number
         }
 
-        /// `Session`, store.tla:406
+        /// `Session`, store.tla:416
         pub fn session(&self, machine: &Machine, client: i64) -> Session {
             match machine.younger.get(&client) {
                 Some(tested) => tested.clone(),
@@ -1412,9 +1412,10 @@ mod model {
         /// Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
         /// store before the command.
         ///
-        /// `Run`, store.tla:380
+        /// `Run`, store.tla:390
         pub fn run(&self, store: Store, command: &Command) -> rt::Eval<Done> {
-            let met = self.are_met(&store.keys, &command.conditions)?;
+            let met = self
+                .are_met(&self.compared(&store, command)?, &command.conditions)?;
             let nested = rt::seq_function(
                 &rt::range(1, rt::len(&command.nested))?,
                 |i| -> rt::Eval<bool> {
@@ -1471,6 +1472,71 @@ mod model {
                 store: self.trimmed(after, command.released)?,
                 outcome,
             })
+        }
+
+        /// The keys on which the conditions of `command` depend. A command that revokes a lease unless that has keys in some
+        /// ranges depends only on the keys of the lease, however large the ranges are.
+        ///
+        /// `Compared`, store.tla:162
+        pub fn compared(
+            &self,
+            store: &Store,
+            command: &Command,
+        ) -> rt::Eval<rt::Function<Blob, Content>> {
+            let lease = rt::lazy(|| -> rt::Eval<i64> {
+                Ok(*command.then.at(1)?.lease()?)
+            });
+            let excludes = |condition: &Condition| -> rt::Eval<bool> {
+                Ok(
+                    condition.part == ConditionPart::Lease
+                        && condition.relation == ConditionRelation::Unequal
+                        && condition.number == lease.clone()?,
+                )
+            };
+            Ok(
+                if !command.conditions.is_empty() && rt::len(&command.then) == 1
+                    && command.then.at(1)?.op() == ActionOp::Revoke
+                    && lease.clone()? != 0
+                    && rt::for_all(
+                        &rt::range(1, rt::len(&command.conditions))?,
+                        |i| excludes(command.conditions.at(*i)?),
+                    )?
+                {
+                    if store.leases.get(rt::needed(&lease)?).is_some() {
+                        rt::function(
+                            &store.leases.at(rt::needed(&lease)?)?.keys,
+                            |key| -> rt::Eval<Content> {
+                                Ok(store.keys.at(key)?.clone())
+                            },
+                        )?
+                    } else {
+                        self.nothing()?
+                    }
+                } else {
+                    store.keys.clone()
+                },
+            )
+        }
+
+        /// `Nothing == [key \in {} |-> Absent]`, store.tla:52
+        pub fn nothing(&self) -> rt::Eval<rt::Function<Blob, Content>> {
+            rt::function(&rt::Set::<Blob>::new(), |key| Ok(self.absent()))
+        }
+
+        /// The content of a key: its value, its version (the number of writes since its creation), the revisions of its creation
+        /// and last modification, its lease, or 0 for none, and the bytes that it counts towards the quota. An absent key has
+        /// version 0.
+        ///
+        /// `Absent == [value |-> NoBlob, version |-> 0, created |-> 0, modified |-> 0, lease |-> 0, size |-> 0]`, store.tla:50
+        pub fn absent(&self) -> Content {
+            Content {
+                value: self.no_blob.clone(),
+                version: 0,
+                created: 0,
+                modified: 0,
+                lease: 0,
+                size: 0,
+            }
         }
 
         /// `AreMet(keys, conditions) == \A i \in 1..Len(conditions) : IsMet(keys, conditions[i])`, store.tla:158
@@ -1610,27 +1676,6 @@ mod model {
             }
         }
 
-        /// The content of a key: its value, its version (the number of writes since its creation), the revisions of its creation
-        /// and last modification, its lease, or 0 for none, and the bytes that it counts towards the quota. An absent key has
-        /// version 0.
-        ///
-        /// `Absent == [value |-> NoBlob, version |-> 0, created |-> 0, modified |-> 0, lease |-> 0, size |-> 0]`, store.tla:50
-        pub fn absent(&self) -> Content {
-            Content {
-                value: self.no_blob.clone(),
-                version: 0,
-                created: 0,
-                modified: 0,
-                lease: 0,
-                size: 0,
-            }
-        }
-
-        /// `Nothing == [key \in {} |-> Absent]`, store.tla:52
-        pub fn nothing(&self) -> rt::Eval<rt::Function<Blob, Content>> {
-            rt::function(&rt::Set::<Blob>::new(), |key| Ok(self.absent()))
-        }
-
         /// `Satisfies`, store.tla:142
         pub fn satisfies(
             &self,
@@ -1712,7 +1757,7 @@ mod model {
             )
         }
 
-        /// `Flattened`, store.tla:162
+        /// `Flattened`, store.tla:172
         pub fn flattened(
             &self,
             nested: &rt::Seq<Transaction>,
@@ -1769,7 +1814,7 @@ mod model {
         /// The reason for which none of `actions` is applied, or `None`. An action on leases or the history must be the only
         /// action, so that no action can invalidate the precondition of another.
         ///
-        /// `Failure`, store.tla:205
+        /// `Failure`, store.tla:215
         pub fn failure(
             &self,
             store: &Store,
@@ -1845,7 +1890,7 @@ mod model {
 
         /// The reason for which `action` cannot be applied to the store, or `None`.
         ///
-        /// `Obstacle`, store.tla:178
+        /// `Obstacle`, store.tla:188
         pub fn obstacle(&self, store: &Store, action: &Action) -> rt::Eval<Failure> {
             Ok(
                 if action.op() == ActionOp::Put {
@@ -1925,7 +1970,7 @@ mod model {
             rt::add(store.compacted, rt::len(&store.history))
         }
 
-        /// `MetaVersion(store, name) == IF name \in DOMAIN store.meta THEN store.meta[name].version ELSE 0`, store.tla:175
+        /// `MetaVersion(store, name) == IF name \in DOMAIN store.meta THEN store.meta[name].version ELSE 0`, store.tla:185
         pub fn meta_version(&self, store: &Store, name: &rt::Str) -> rt::Eval<i64> {
             Ok(
                 if store.meta.get(name).is_some() {
@@ -1936,7 +1981,7 @@ mod model {
             )
         }
 
-        /// `IsFull`, store.tla:200
+        /// `IsFull`, store.tla:210
         pub fn is_full(&self, store: &Store, size: i64) -> rt::Eval<bool> {
             Ok(
                 store.meta.get(&NO_SPACE_ALARM).is_some()
@@ -1960,7 +2005,7 @@ mod model {
             }
         }
 
-        /// `PerformAll`, store.tla:350
+        /// `PerformAll`, store.tla:360
         pub fn perform_all(
             &self,
             store: Store,
@@ -2000,7 +2045,7 @@ mod model {
 
         /// Applies one action. `progress` holds the revision in the making, the results so far and their size.
         ///
-        /// `Perform`, store.tla:339
+        /// `Perform`, store.tla:349
         pub fn perform(
             &self,
             store: Store,
@@ -2039,7 +2084,7 @@ mod model {
         /// The contents that `action` finds, their size, and its changes. As one record they are evaluated before the store is
         /// updated, so the generated code can update it in place.
         ///
-        /// `Effect`, store.tla:242
+        /// `Effect`, store.tla:252
         pub fn effect(&self, store: &Store, action: &Action) -> rt::Eval<Effect> {
             let found = self.found(store, action)?;
             Ok(Effect {
@@ -2088,7 +2133,7 @@ mod model {
 
         /// The current contents of the keys that `action` reads or changes.
         ///
-        /// `Found`, store.tla:217
+        /// `Found`, store.tla:227
         pub fn found(
             &self,
             store: &Store,
@@ -2113,7 +2158,7 @@ mod model {
             )
         }
 
-        /// `Written`, store.tla:223
+        /// `Written`, store.tla:233
         pub fn written(
             &self,
             action: &Action,
@@ -2141,7 +2186,7 @@ mod model {
 
         /// The result of an action: the number of keys that it found, and their previous contents if it reports them.
         ///
-        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:336
+        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:346
         pub fn no_result(&self) -> rt::Eval<ActionResult> {
             Ok(ActionResult {
                 count: 0,
@@ -2151,7 +2196,7 @@ mod model {
 
         /// The store after `action`.
         ///
-        /// `Applied`, store.tla:302
+        /// `Applied`, store.tla:312
         pub fn applied(
             &self,
             store: Store,
@@ -2244,7 +2289,7 @@ mod model {
             )
         }
 
-        /// `Stored`, store.tla:258
+        /// `Stored`, store.tla:268
         pub fn stored(
             &self,
             store: Store,
@@ -2271,7 +2316,7 @@ mod model {
             })
         }
 
-        /// `Moved`, store.tla:254
+        /// `Moved`, store.tla:264
         pub fn moved(
             &self,
             leases: rt::Function<i64, Lease>,
@@ -2303,7 +2348,7 @@ mod model {
             )
         }
 
-        /// `Detached`, store.tla:248
+        /// `Detached`, store.tla:258
         pub fn detached(
             &self,
             leases: &rt::Function<i64, Lease>,
@@ -2336,7 +2381,7 @@ mod model {
             )
         }
 
-        /// `Removed`, store.tla:268
+        /// `Removed`, store.tla:278
         pub fn removed(&self, store: Store, effect: &Effect) -> rt::Eval<Store> {
             let keys = rt::domain(&effect.found);
             let large = rt::filter(
@@ -2359,7 +2404,7 @@ mod model {
 
         /// Compacts the `count` oldest revisions of the history, at least one.
         ///
-        /// `Forget`, store.tla:292
+        /// `Forget`, store.tla:302
         pub fn forget(
             &self,
             store: Store,
@@ -2407,7 +2452,7 @@ mod model {
             })
         }
 
-        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:278
+        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:288
         pub fn without_past(
             &self,
             step: &rt::Function<Blob, Change>,
@@ -2423,7 +2468,7 @@ mod model {
             )
         }
 
-        /// `Recent`, store.tla:285
+        /// `Recent`, store.tla:295
         pub fn recent(&self, deltas: &rt::Seq<Delta>) -> rt::Eval<rt::Seq<Delta>> {
             let _descent = rt::descend("Recent")?;
             Ok(
@@ -2453,7 +2498,7 @@ mod model {
             )
         }
 
-        /// `HistorySize`, store.tla:274
+        /// `HistorySize`, store.tla:284
         pub fn history_size(
             &self,
             deltas: &rt::Seq<Delta>,
@@ -2481,7 +2526,7 @@ mod model {
         /// The revision `delta` with the changes of one more action. A `released` command has a single step, with each key's
         /// content before the first action and after the last.
         ///
-        /// `Extended`, store.tla:321
+        /// `Extended`, store.tla:331
         pub fn extended(
             &self,
             delta: Delta,
@@ -2537,7 +2582,7 @@ mod model {
 
         /// Trims the history in small batches, which costs less than one revision at a time and keeps each pause short.
         ///
-        /// `Trimmed`, store.tla:357
+        /// `Trimmed`, store.tla:367
         pub fn trimmed(&self, store: Store, released: bool) -> rt::Eval<Store> {
             let excess = rt::subtract(rt::len(&store.history), store.history_limit)?;
             Ok(
@@ -2553,7 +2598,7 @@ mod model {
 
         /// Accounts for an outcome of `size` bytes. Two outcomes can leave for each that arrives, so an excess shrinks.
         ///
-        /// `Weighed`, store.tla:438
+        /// `Weighed`, store.tla:448
         pub fn weighed(
             &self,
             machine: Machine,
@@ -2585,7 +2630,7 @@ mod model {
 
         /// Discards the results of the oldest large outcome, if that is due.
         ///
-        /// `Lightened`, store.tla:429
+        /// `Lightened`, store.tla:439
         pub fn lightened(&self, machine: Machine, index: i64) -> rt::Eval<Machine> {
             Ok(
                 if machine.bulk > MAX_BULK
@@ -2615,7 +2660,7 @@ mod model {
             )
         }
 
-        /// `Stripped`, store.tla:423
+        /// `Stripped`, store.tla:433
         pub fn stripped(
             &self,
             sessions: rt::Function<i64, Session>,
@@ -2638,7 +2683,7 @@ mod model {
             )
         }
 
-        /// `Remember`, store.tla:411
+        /// `Remember`, store.tla:421
         pub fn remember(
             &self,
             machine: Machine,
@@ -2732,7 +2777,7 @@ mod model {
             })
         }
 
-        /// `NewMachine`, store.tla:402
+        /// `NewMachine`, store.tla:412
         pub fn new_machine(&self) -> rt::Eval<Machine> {
             Ok(Machine {
                 store: self.new_store()?,
@@ -2789,7 +2834,7 @@ mod model {
         /// younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
         /// large outcomes from the oldest on, and `bulk` is the sum of their sizes.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:401
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:411
         pub fn no_sessions(&self) -> rt::Eval<rt::Function<i64, Session>> {
             rt::function(
                 &rt::Set::<i64>::new(),
@@ -2800,7 +2845,7 @@ mod model {
             )
         }
 
-        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
         pub fn without(
             &self,
             f: rt::Function<i64, Lease>,
@@ -2809,7 +2854,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
         pub fn without2(
             &self,
             f: rt::Function<rt::Str, Meta>,
@@ -2818,7 +2863,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:246
+        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
         pub fn without3(
             &self,
             f: rt::Function<Blob, Content>,
@@ -4030,7 +4075,7 @@ mod model {
             Start,
             /// `serve`, raftkv.tla:1018
             Serve,
-            /// `leave`, raftkv.tla:1176
+            /// `leave`, raftkv.tla:1178
             Leave,
             Done,
         }
@@ -4423,7 +4468,7 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1176
+            /// `leave`, raftkv.tla:1178
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
@@ -4633,10 +4678,20 @@ mod model {
                     &done,
                     |entry| Ok(entry.origin == self.id),
                 ));
+                // The two machines are equal if the indices are. The stored one tracks its changes, which spares the next
+                // snapshot a comparison of the whole store.
                 let machine = self.machine.read(section, &())?;
                 let value = self
                     .constants
-                    .carry_out_all(machine, rt::add(self.state.applied, 1)?, &done)?;
+                    .carry_out_all(
+                        if self.state.applied == snapshot.index {
+                            snapshot.machine.clone()
+                        } else {
+                            machine
+                        },
+                        rt::add(self.state.applied, 1)?,
+                        &done,
+                    )?;
                 self.machine.write(section, &(), value)?;
                 self.state.applied = rt::add(self.state.applied, rt::len(&done))?;
                 let value = self.constants.newest(&before, &done)?;
@@ -4698,7 +4753,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1114
+            /// A branch of `serve`, raftkv.tla:1116
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4753,10 +4808,10 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Take a snapshot and compact the log. Large entries make this frequent, because the changes since the last
-            /// snapshot are written in one record.
+            /// Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
+            /// written in one record, which delays all requests behind it.
             ///
-            /// A branch of `serve`, raftkv.tla:1130
+            /// A branch of `serve`, raftkv.tla:1132
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4774,7 +4829,7 @@ mod model {
                     || rt::subtract(
                         end.clone()?,
                         self.constants.end_at(&snapshot, &log, snapshot.index)?,
-                    )? > rt::divide(self.constants.keep_bytes, 8)?;
+                    )? > rt::divide(self.constants.keep_bytes, 64)?;
                 section.wait_for(condition)?;
                 let from = self
                     .constants
@@ -4824,7 +4879,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1144
+            /// A branch of `serve`, raftkv.tla:1146
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -4857,7 +4912,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1154
+            /// A branch of `serve`, raftkv.tla:1156
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -4884,7 +4939,7 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1159
+            /// A branch of `serve`, raftkv.tla:1161
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
@@ -4896,7 +4951,7 @@ mod model {
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1163
+            /// A branch of `serve`, raftkv.tla:1165
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
                 section.wait_for(loss)?;
@@ -7003,11 +7058,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1188
+            /// `idle`, raftkv.tla:1190
             Idle,
-            /// `ask`, raftkv.tla:1194
+            /// `ask`, raftkv.tla:1196
             Ask,
-            /// `answer`, raftkv.tla:1198
+            /// `answer`, raftkv.tla:1200
             Answer,
             Done,
         }
@@ -7017,17 +7072,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1185
+            /// `number = 0`, raftkv.tla:1187
             pub number: i64,
-            /// `command`, raftkv.tla:1185
+            /// `command`, raftkv.tla:1187
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1185
+            /// `again = FALSE`, raftkv.tla:1187
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1185
+            /// `seen = 0`, raftkv.tla:1187
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1185
+            /// `tried = {}`, raftkv.tla:1187
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1186
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1188
             pub server: i64,
         }
 
@@ -7036,7 +7091,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1184
+        /// Archetype `Client`, raftkv.tla:1186
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7099,7 +7154,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1188
+            /// `idle`, raftkv.tla:1190
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7116,7 +7171,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1194
+            /// `ask`, raftkv.tla:1196
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7132,7 +7187,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1198
+            /// `answer`, raftkv.tla:1200
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -8186,59 +8241,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1234
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1236
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1235
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1237
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1236
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1238
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1237
+            /// `history = <<>>`, raftkv.tla:1239
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1238
+            /// `timeouts = Timeouts`, raftkv.tla:1240
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1239
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1241
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1240
+            /// `heartbeats = Heartbeats`, raftkv.tla:1242
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1241
+            /// `impatience = Impatience`, raftkv.tla:1243
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1242
+            /// `crashes = Crashes`, raftkv.tla:1244
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1243
+            /// `changes = Changes`, raftkv.tla:1245
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1244
+            /// `transfers = Transfers`, raftkv.tla:1246
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1245
+            /// `checks = Checks`, raftkv.tla:1247
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1246
+            /// `losses = Losses`, raftkv.tla:1248
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1247
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1249
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1248
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1250
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1249
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1251
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1251
+            /// `identity` of `server`, raftkv.tla:1253
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1251
+            /// `term` of `server`, raftkv.tla:1253
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1251
+            /// `vote` of `server`, raftkv.tla:1253
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1251
+            /// `log` of `server`, raftkv.tla:1253
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1251
+            /// `snapshot` of `server`, raftkv.tla:1253
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1251
+            /// `held` of `server`, raftkv.tla:1253
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1251
+            /// `leader` of `server`, raftkv.tla:1253
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1251
+            /// `configuration` of `server`, raftkv.tla:1253
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1251
+            /// `settled` of `server`, raftkv.tla:1253
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1251
+            /// `machine` of `server`, raftkv.tla:1253
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 
