@@ -25,6 +25,7 @@ use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
 use crate::gateway_access::GatewayAccess;
 use crate::handle::HandleParts;
+use crate::leaderless;
 use crate::network::{ClientAddresses, Network};
 use crate::raft::{self, Constants, ServerParameters, NOBODY};
 use crate::read_lease::{Promise, Promised};
@@ -96,7 +97,8 @@ impl Server {
         constants.check_production()?;
         check_timeouts(settings)?;
         let data = DataDirectory::open(settings, &constants)?;
-        let channels = Arc::new(Channels::new(listen(&settings.listen_peers, settings).await?));
+        let listener = listen(&settings.listen_peers, settings).await?;
+        let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
         let (id, own) = identify(settings, &data, &port).await?;
         let origin = data.origin(id, settings, &constants)?;
@@ -111,7 +113,7 @@ impl Server {
 
         let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
         let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
-        let (inbox, send) = peers::link(&port, id, &own, &settled)?;
+        let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
         let (mark, publisher) = progress::open(&settings.data, origin.0.identity.disk, &machine, &settled)
             .with_context(|| format!("cannot open the applied index in {}", settings.data.display()))?;
         let (requests, queue) = input(MAX_REQUESTS);
@@ -119,7 +121,7 @@ impl Server {
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
         let ((order, orders), (beat, heartbeat)) = (input(MAX_ORDERS), input(1));
         let (removed, is_removed) = signal::channel(false);
-        let sessions = Arc::new(Sessions::new(constants.clone(), requests.output()));
+        let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
             leases: std::sync::OnceLock::new(),
             vote: data.vote.clone(),
@@ -152,6 +154,7 @@ impl Server {
         tasks.spawn(port.clone().follow(configuration.clone()));
         tasks.spawn(join::Lookup::for_member(&port)?.answer(configuration.clone()));
         tasks.spawn(handle.clone().follow_leadership());
+        tasks.spawn(leaderless::warn(handle.clone(), settings.clone()));
         let client_urls = all.api.advertised_urls.clone();
         tasks.spawn(handle.clone().publish(Details { client_urls, ..Details::initial(&own, settings) }));
 
@@ -320,17 +323,19 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
 }
 
 /// Triggers a heartbeat shortly after the leader has applied entries, so that the followers' watches see them promptly.
-/// The heartbeat is skipped if the log has grown meanwhile, because replication also carries the commit index.
+/// The heartbeat is skipped while the log grows or has unapplied entries, because replication also carries the commit
+/// index, and applying those entries triggers the next check.
 async fn trigger_early_heartbeats(server: Handle, beat: InputSender<bool>) {
+    let last_index = || server.parts.snapshot.load().from + server.parts.log.load().len() as i64;
     let (mut leader_version, mut machine_version) = (0, 0);
     loop {
         while server.leader() != Some(server.id) {
             leader_version = server.leader.changed(leader_version).await;
         }
         machine_version = server.machine.changed(machine_version).await;
-        let length = server.parts.log.load().len();
+        let last = last_index();
         host::sleep(EARLY_HEARTBEAT_DELAY).await;
-        if server.parts.log.load().len() == length {
+        if server.applied_index() >= last && last_index() <= last {
             let _ = beat.try_send(false);
         }
     }
