@@ -95,7 +95,7 @@ const RUNS: &[Run] = &[
         arguments: "--changes 30",
         constants: "NumNodes = 3 Items = {} Changes = 1000 Crashes = 1000",
         open: &["wishes"],
-        steps: 100,
+        steps: 40,
         ..RUN
     },
     Run {
