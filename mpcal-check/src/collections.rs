@@ -1,5 +1,6 @@
-//! Hash tables that are tuned for the checker.
+//! Hash tables and arrays that are tuned for the checker.
 
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 pub(crate) mod interner;
+pub(crate) mod packed;
 pub(crate) mod table;

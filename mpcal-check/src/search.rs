@@ -17,7 +17,6 @@ pub(crate) mod watch;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
 
 use mpcal_values::EvalError;
 
@@ -27,9 +26,13 @@ use self::limits::{Deadline, Limits, Phase, Progress};
 use self::liveness::monitor::LivenessMonitor;
 use self::liveness::{CutOff, Lasso, Property};
 use self::memory::MemoryWatch;
+use self::pool::WorkerPool;
 use self::walks::{random_walks_until, Walks};
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Action, Failure, System, Worker};
+
+/// The maximum number of threads of a search, so that a mistyped number cannot exhaust the operating system's threads.
+const MAX_THREADS: usize = 256;
 
 /// An error that prevented a search from reaching a verdict.
 #[derive(Debug, thiserror::Error)]
@@ -92,7 +95,7 @@ impl Checkpoint {
 
 /// Settings for spilling states to disk when they exceed a memory budget. Only breadth-first search supports spilling.
 ///
-/// Nothing is written to disk until the budget is used up, so a generous budget costs nothing. A share of
+/// Nothing is written to disk until a share of the budget is used up, so a generous budget costs nothing. A share of
 /// [`available_memory`](crate::available_memory), such as half, is a good default.
 ///
 /// With these settings, [`check`] also watches the memory of the whole process, under every strategy. If that is about
@@ -100,9 +103,9 @@ impl Checkpoint {
 /// [`Report::stop_reason`].
 #[derive(Clone, Debug)]
 pub struct Spill {
-    /// The memory budget in bytes for the visited set and the frontier. The state graph for liveness checking stays
-    /// in memory, but counts against up to half of the budget. Interned values and memoized transitions stay in memory
-    /// and do not count.
+    /// The memory budget in bytes for the visited set, the frontier and the graph for liveness checking. Interned values
+    /// and memoized transitions stay in memory and do not count. A liveness check needs about 17 bytes per state in
+    /// memory, whatever the budget.
     pub memory: u64,
     /// The directory in which anonymous temporary files are created.
     pub directory: PathBuf,
@@ -156,10 +159,18 @@ impl Default for SearchOptions {
 
 impl SearchOptions {
     /// Starts the clock for the time limit, and the memory watch if there is a memory budget.
-    fn deadline(&self) -> Deadline {
+    pub(crate) fn deadline(&self) -> Deadline {
         let mut deadline = self.limits.deadline();
         deadline.memory = self.spill.is_some().then(MemoryWatch::new);
         deadline
+    }
+
+    pub(crate) fn thread_count(&self) -> usize {
+        self.threads.clamp(1, MAX_THREADS)
+    }
+
+    pub(crate) fn spill_error(&self, error: io::Error) -> Error {
+        Error::Spill { directory: self.spill.as_ref().map(|spill| spill.directory.clone()).unwrap_or_default(), error }
     }
 
     /// Returns the file for a checkpoint: the requested one, or else the emergency file once memory has run out.
@@ -227,11 +238,11 @@ pub(crate) fn check_continuing<S: System>(
 where
     S::Worker: Send,
 {
-    let start = Instant::now();
     let SearchOptions { limits, way, .. } = *search;
     let deadline = search.deadline();
     let has_liveness = !properties.is_empty() && !matches!(way, Strategy::Walks(_));
-    let mut liveness = has_liveness.then(|| LivenessMonitor::new(system, properties)).transpose()?;
+    let mut liveness =
+        has_liveness.then(|| LivenessMonitor::new(system, properties, search.spill.as_ref())).transpose()?;
     let result = match way {
         Strategy::BreadthFirst => {
             monitored_breadth_first(system, search, &deadline, liveness.as_mut(), continuation, on_progress)?
@@ -243,8 +254,25 @@ where
             SearchResult { incomplete: result.incomplete || !properties.is_empty(), ..result }
         }
     };
+    conclude(system, result, liveness, search, deadline, on_progress)
+}
+
+/// Checks `liveness` if the search that produced `result` was complete and found no violation, and builds the report.
+pub(crate) fn conclude<S: System>(
+    system: &S,
+    mut result: SearchResult,
+    mut liveness: Option<LivenessMonitor<'_, S>>,
+    search: &SearchOptions,
+    deadline: Deadline,
+    on_progress: &(dyn Fn(Progress) + Sync),
+) -> Result<(Report, Details), Error>
+where
+    S::Worker: Send,
+{
     if result.failure.is_some() {
         deadline.watch.set();
+    } else if let Some(monitor) = liveness.as_mut().filter(|monitor| !result.incomplete && !monitor.has_outcome()) {
+        check_liveness(system, monitor, &mut result, search, &deadline, on_progress)?;
     }
     let worker = system.worker()?;
     let (mut incomplete, mut standstill, mut details) = (result.incomplete, Vec::new(), Details::default());
@@ -264,13 +292,6 @@ where
         }
         (None, None) => Verdict::Holds,
         (None, Some(mut liveness)) => {
-            if !incomplete && !liveness.has_outcome() {
-                let SearchResult { generated, distinct, depth, .. } = result;
-                let elapsed = deadline.elapsed();
-                let counts = Progress { phase: Phase::Behaviours, generated, distinct, depth, left: 0, elapsed };
-                deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(0));
-                incomplete = !liveness.check_all(counts, &deadline, on_progress);
-            }
             details.cut_offs = liveness.take_cut_offs();
             match liveness.into_outcome() {
                 Ok(None) => Verdict::Holds,
@@ -291,6 +312,7 @@ where
             }
         }
     };
+    let elapsed = deadline.elapsed();
     if incomplete && matches!(verdict, Verdict::Holds) {
         standstill.extend(deadline.reason.into_inner());
     }
@@ -300,13 +322,51 @@ where
         distinct: result.distinct,
         depth: result.depth,
         incomplete,
-        is_by_walks: matches!(way, Strategy::Walks(_)),
+        is_by_walks: matches!(search.way, Strategy::Walks(_)),
         taken: result.taken,
         standstill,
         unkept: result.unkept,
-        elapsed: start.elapsed(),
+        elapsed,
     };
     Ok((report, details))
+}
+
+/// Runs the final liveness check after a complete search, and marks `result` as incomplete if a limit cuts that short.
+///
+/// If the search has not recorded the behaviour graph, a second, breadth-first search does so first.
+fn check_liveness<S: System>(
+    system: &S,
+    monitor: &mut LivenessMonitor<'_, S>,
+    result: &mut SearchResult,
+    search: &SearchOptions,
+    deadline: &Deadline,
+    on_progress: &(dyn Fn(Progress) + Sync),
+) -> Result<(), Error>
+where
+    S::Worker: Send,
+{
+    let SearchResult { generated, distinct, depth, .. } = *result;
+    let counts =
+        |left| Progress { phase: Phase::Behaviours, generated, distinct, depth, left, elapsed: deadline.elapsed() };
+    if !monitor.is_finished() {
+        let limits = Limits { states: u64::MAX, ..search.limits };
+        let options = SearchOptions { limits, keep: None, dump: None, ..search.clone() };
+        let on_progress = |own: Progress| {
+            // The milestones of a search are reported only once.
+            if own.depth > 0 && own.left > 0 {
+                on_progress(counts(distinct.saturating_sub(own.distinct)));
+            }
+        };
+        let second = monitored_breadth_first(system, &options, deadline, Some(monitor), None, &on_progress)?;
+        (result.failure, result.incomplete) = (second.failure, second.incomplete);
+        if !monitor.is_finished() {
+            return Ok(());
+        }
+    }
+    deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(monitor.graph.bytes()));
+    let checked = monitor.check(&WorkerPool::new(search.thread_count() - 1), counts(0), deadline, on_progress);
+    result.incomplete = !checked.map_err(|error| search.spill_error(error))?;
+    Ok(())
 }
 
 /// Returns the last state of the behaviour that starts in `first` and takes `steps`.

@@ -122,6 +122,7 @@ impl<M: Model> Worker for Sections<M> {
                 let status = self.memo_client.list(from, state, &mut self.components, steps)?;
                 Ok(self.components.status(status))
             });
+            self.memo_client.list_actions(state, scratch);
         }
         ExpansionView { expansion: scratch, deltas: self.memo_client.deltas() }
     }

@@ -241,6 +241,26 @@ impl MemoClient {
         }
     }
 
+    /// Appends the actions of the transitions that [`list`](Self::list) has just added to `out` for `state`, if the
+    /// search wants them.
+    #[inline]
+    pub(crate) fn list_actions(&self, state: &StateVector, out: &mut Expansion) {
+        if !out.wants_actions {
+            return;
+        }
+        let (from, end) = (out.statuses.len() - 1, out.steps.as_slice().len());
+        for n in 0..self.processes.len() {
+            let known = match self.successors[n * self.changed.len() + from] {
+                // The remaining processes have no transitions, or have not run because of a failure.
+                _ if out.actions.len() == end => return,
+                SuccessorsId::MISSING => self.buffers[n].find(state[self.processes.start + n], state),
+                known => Some(known),
+            };
+            let count = self.generation.overflow.get(known.expect("`list` has cached the successors")).0.count();
+            out.actions.extend((0..count as u32).map(|way| Action { process: n as u32, way }));
+        }
+    }
+
     /// Returns the table that stores the changes that each transition makes to a state. The transitions from
     /// [`list`](Self::list) identify their changes by an id in this table.
     pub(crate) fn deltas(&self) -> &DeltaTable {

@@ -5,6 +5,8 @@
 
 mod continuation;
 mod diagnosis;
+#[cfg(feature = "distributed")]
+mod distribution;
 mod queue;
 pub(crate) mod worker;
 
@@ -419,14 +421,17 @@ impl System for Specification {
         self.context.program.is_step_predicate(predicate)
     }
 
+    fn has_exact_keys(&self) -> bool {
+        !self.context.program.identifies_states() && !self.context.program.is_stateful()
+    }
+
     fn checks_states_on_discovery(&self) -> bool {
         true
     }
 
     fn finds_cut_offs(&self) -> bool {
         // A reduced graph has cycles that no behaviour has, and further evaluations could change the registers.
-        let is_exact = !self.context.program.identifies_states() && !self.context.program.is_stateful();
-        self.finds_vacuity && is_exact && self.has_constrained_liveness()
+        self.finds_vacuity && self.has_exact_keys() && self.has_constrained_liveness()
     }
 
     fn stop_reason(&self) -> Option<String> {

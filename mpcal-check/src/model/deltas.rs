@@ -160,7 +160,13 @@ fn header(page: &[AtomicU64], at: usize) -> (Fingerprint, u32) {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ComponentChanges<'e>(&'e [AtomicU64]);
 
-impl ComponentChanges<'_> {
+impl<'e> ComponentChanges<'e> {
+    /// Returns each changed component with its new id.
+    #[inline(always)]
+    pub(crate) fn pairs(self) -> impl Iterator<Item = (usize, u32)> + 'e {
+        self.0.iter().map(|word| word.load(Ordering::Relaxed)).map(|change| ((change >> 32) as usize, change as u32))
+    }
+
     /// Starts to load the beginning of this list of changes into the CPU cache, to speed up a later call of `apply`.
     #[inline(always)]
     pub(crate) fn prefetch(self) {

@@ -6,7 +6,7 @@
 
 use crate::model::deltas::DeltaTable;
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{each_difference, Failure, StateStatus, StateVector, Worker};
+use crate::model::system::{each_difference, Action, Failure, StateStatus, StateVector, Worker};
 
 /// A reusable buffer for the output of [`Worker::expand`], which computes the outgoing transitions of a batch of
 /// states.
@@ -18,6 +18,10 @@ pub struct Expansion {
     /// transitions.
     pub(crate) statuses: Vec<(Result<StateStatus, Failure>, usize)>,
     pub(crate) steps: TransitionList,
+    /// `true` if the search needs `actions`. A worker whose system has no fairness conditions may ignore this.
+    pub(crate) wants_actions: bool,
+    /// The action of each transition in `steps`.
+    pub(crate) actions: Vec<Action>,
     /// The number of successors that count as generated but are not in `steps`, because a constraint dropped them.
     pub(crate) uncounted: u64,
     /// Storage for the changes that each transition makes to its source state. It is unused if the transitions
@@ -33,11 +37,27 @@ pub struct ExpansionView<'e> {
     pub(crate) deltas: &'e DeltaTable,
 }
 
+/// The successors of one state, as whole state vectors.
+#[derive(Default)]
+pub(crate) struct SuccessorList {
+    actions: Vec<Action>,
+    rows: Vec<u32>,
+}
+
+impl SuccessorList {
+    #[inline]
+    pub(crate) fn push(&mut self, action: Action, next: &StateVector) {
+        self.actions.push(action);
+        self.rows.extend_from_slice(next);
+    }
+}
+
 impl Expansion {
     pub(crate) fn clear(&mut self) {
         self.keys.clear();
         self.statuses.clear();
         self.steps.len = 0;
+        self.actions.clear();
         self.uncounted = 0;
     }
 
@@ -65,8 +85,7 @@ impl Expansion {
     /// Fills this buffer with the transitions from `states`, for a worker that produces whole successor states. Each
     /// successor is compared with its source state, and only the difference is stored.
     ///
-    /// The callback `add_successors` receives the index of a state, and appends that state's successors to a flat
-    /// vector.
+    /// The callback `add_successors` receives the index of a state, and appends that state's successors to a list.
     ///
     /// Pass `true` for `is_plain` if [`Worker::key`] equals [`Fingerprint::of`]. Fingerprints are then updated
     /// incrementally, which is faster.
@@ -75,17 +94,18 @@ impl Expansion {
         worker: &mut W,
         states: &[&StateVector],
         is_plain: bool,
-        add_successors: impl Fn(&mut W, u32, &mut Vec<u32>) -> Result<StateStatus, Failure>,
+        add_successors: impl Fn(&mut W, u32, &mut SuccessorList) -> Result<StateStatus, Failure>,
     ) -> ExpansionView<'_> {
         self.clear();
-        let (mut deltas, mut rows, mut changes) = (DeltaTable::default(), Vec::new(), Vec::new());
+        let (mut deltas, mut successors, mut changes) = (DeltaTable::default(), SuccessorList::default(), Vec::new());
         for (from, state) in (0..).zip(states) {
             let key = worker.key(state);
             self.keys.push(key);
-            rows.clear();
-            let status = add_successors(worker, from, &mut rows);
+            successors.rows.clear();
+            let status = add_successors(worker, from, &mut successors);
+            self.actions.append(&mut successors.actions);
             self.push(|from, steps| {
-                for next in rows.chunks_exact(state.len()) {
+                for next in successors.rows.chunks_exact(state.len()) {
                     changes.clear();
                     each_difference(state, next, |at| changes.push([at as u32, next[at]]));
                     let fingerprint_delta = if is_plain {

@@ -101,6 +101,12 @@ pub trait System: Sync {
         false
     }
 
+    /// Returns `true` if no step predicate can tell apart two states with the same [key](Worker::key), so there is no
+    /// view or symmetry. Liveness checking then need not store the exact successor of each step. Default: `false`.
+    fn has_exact_keys(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if breadth-first search must report the failure that a checker would find first if it called
     /// [`Worker::check_state`] as soon as it discovered a state, as TLC does. Default: `false`.
     fn checks_states_on_discovery(&self) -> bool {
@@ -195,8 +201,8 @@ pub trait Worker {
     /// The default implementation calls [`steps`](Self::steps) for each state. The workers of this crate override it
     /// with much faster batched lookups.
     fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
-        scratch.step_by_step(self, states, false, |worker, from, rows| {
-            worker.steps(states[from as usize], &mut |_, next| rows.extend_from_slice(next))
+        scratch.step_by_step(self, states, false, |worker, from, successors| {
+            worker.steps(states[from as usize], &mut |action, next| successors.push(action, next))
         })
     }
 

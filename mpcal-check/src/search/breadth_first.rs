@@ -7,6 +7,7 @@
 mod continuation;
 mod counterexample;
 mod initial;
+mod liveness;
 #[cfg(test)]
 mod tests;
 
@@ -15,7 +16,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 pub(crate) use self::continuation::Continuation;
 use self::counterexample::FailedState;
@@ -26,15 +27,13 @@ use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Wo
 use crate::search::dump::Dump;
 use crate::search::limits::{Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL};
 use crate::search::liveness::monitor::LivenessMonitor;
+use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
-use crate::search::{Error, SearchOptions as Options};
+use crate::search::{Checkpoint, Error, SearchOptions as Options};
 use crate::store::checkpoint::{self, SearchCounters};
 use crate::store::deduplicator::Deduplicator;
 use crate::store::frontier::{Frontier, MemoryBudget, BLOCK};
 use crate::store::visited::VisitedSet;
-
-/// The maximum number of threads of a search, so that a mistyped number cannot exhaust the operating system's threads.
-const MAX_THREADS: usize = 256;
 
 /// The raw result of a search, before liveness checking and before states are decoded for display.
 #[derive(Debug)]
@@ -89,7 +88,7 @@ struct BreadthFirstSearch<'s, 'm, S: System> {
     limits: Limits,
     deadline: &'s Deadline,
     pace: Pace,
-    /// The memory budget for the visited set, the frontiers and the state graph, in bytes.
+    /// The memory budget for the visited set, the frontiers and the behaviour graph, in bytes.
     memory: u64,
     pool: WorkerPool,
     visited: VisitedSet,
@@ -107,10 +106,15 @@ struct BreadthFirstSearch<'s, 'm, S: System> {
     /// If the system checks states on discovery: for each block with a failure, the position of the failing state, and
     /// the block's states from that one on.
     unchecked: Mutex<Vec<(usize, Vec<u32>)>>,
+    /// The monitor for which the search records the behaviour graph, if any.
     liveness: Option<Mutex<&'s mut LivenessMonitor<'m, S>>>,
     continuation: Option<Continuation<'s>>,
-    /// `true` if the search passes its expansions to `liveness`.
-    is_recording: bool,
+    /// For each thread, its writer of the behaviour graph. There are none without `liveness`.
+    recorders: Vec<Mutex<Recorder>>,
+    /// `true` while the current level consists of the initial states.
+    is_first_level: bool,
+    /// The memory of the behaviour graph at the last pause, in bytes.
+    graph_bytes: u64,
     /// The size of the visited set at which the threads pause for a liveness check.
     liveness_due: u64,
     stop: AtomicBool,
@@ -168,26 +172,26 @@ pub(crate) fn monitored_breadth_first<S: System>(
     system: &S,
     options: &Options,
     deadline: &Deadline,
-    liveness: Option<&mut LivenessMonitor<'_, S>>,
+    mut liveness: Option<&mut LivenessMonitor<'_, S>>,
     continuation: Option<Continuation<'_>>,
     on_progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<SearchResult, Error>
 where
     S::Worker: Send,
 {
-    let Options { threads, limits, keep, spill, dump, .. } = options;
-    let mut workers = (0..*threads.clamp(&1, &MAX_THREADS)).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
+    let Options { limits, keep, spill, dump, .. } = options;
+    let mut workers = (0..options.thread_count()).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
     let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
-    let to_error = |error| Error::Spill { directory: directory.to_owned(), error };
+    let to_error = |error| options.spill_error(error);
     // The visited set gets three quarters of the budget: a state passes through a frontier once, but stays visited
     // forever.
     let (budget, mut visited) = (MemoryBudget::new(memory / 4, directory), VisitedSet::new(memory / 4 * 3, directory));
     let (level, next) = (Frontier::new(system.width(), &budget), Frontier::new(system.width(), &budget));
     let mut frontiers = FrontierPair { level, next };
     let restored = keep.as_ref().filter(|keep| keep.resume && !keep.is_outdated());
-    let restored =
-        restored.map(|keep| resume(system, *limits, &keep.file, &mut frontiers, &mut visited)).transpose()?;
-    let (is_new, counts) = (restored.is_none(), restored.unwrap_or_default());
+    let restore = |keep: &Checkpoint| resume(system, *limits, &keep.file, &mut frontiers, &mut visited, &mut liveness);
+    let counts = restored.map(restore).transpose()?.unwrap_or_default();
+    let recorders = liveness.iter().flat_map(|monitor| monitor.recorders(workers.len())).map(Mutex::new).collect();
     let mut search = BreadthFirstSearch {
         system,
         limits: *limits,
@@ -202,7 +206,9 @@ where
         has_admitted: AtomicBool::new(counts.has_admitted),
         failure: Mutex::new(None),
         unchecked: Mutex::default(),
-        is_recording: is_new && liveness.as_ref().is_some_and(|monitor| monitor.can_record()),
+        recorders,
+        is_first_level: counts.depth == 0,
+        graph_bytes: 0,
         liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due()),
         liveness: liveness.map(Mutex::new),
         continuation,
@@ -243,14 +249,16 @@ where
         if search.may_exceed_limit.swap(false, Ordering::Relaxed) && search.exceeds_state_limit() {
             search.stop_at_limit();
         }
-        search.keep_to_budget().map_err(to_error)?;
+        search.collect_graph().map_err(to_error)?;
+        search.keep_to_budget(0).map_err(to_error)?;
         if frontiers.level.len() == 0 {
             depth += u64::from(search.has_admitted.swap(false, Ordering::Relaxed));
+            search.is_first_level = false;
             frontiers.advance();
             search.visited.advance();
             search.begin_level(depth + 1);
         }
-        if frontiers.level.len() > 0 && search.check_liveness_if_due() {
+        if frontiers.level.len() > 0 && search.check_liveness_if_due().map_err(to_error)? {
             break;
         }
         // No checkpoint is written after a failure. The failing state counts as explored, so a resumed search would
@@ -259,6 +267,9 @@ where
         if let Some(file) = options.checkpoint_file(deadline).filter(|_| is_time && search.failure.lock().is_none()) {
             unkept = search.save_checkpoint(&file, &mut frontiers, depth, taken(&workers)).err();
         }
+    }
+    if frontiers.level.len() == 0 && !*search.stop.get_mut() {
+        search.finish_graph().map_err(to_error)?;
     }
     search.report_milestone(depth.max(1), &frontiers);
     let unkept =
@@ -284,15 +295,25 @@ where
 
 /// Restores an interrupted search from the checkpoint in `file`, by refilling `system`, `frontiers` and `visited`.
 /// Returns the statistics that the search had when it wrote the checkpoint.
+///
+/// Also restores the graph of `liveness`. If the checkpoint lacks it, the search cannot record the rest of the graph
+/// either, and `liveness` becomes `None`.
 fn resume<S: System>(
     system: &S,
     limits: Limits,
     file: &Path,
     frontiers: &mut FrontierPair,
     visited: &mut VisitedSet,
+    liveness: &mut Option<&mut LivenessMonitor<'_, S>>,
 ) -> Result<SearchCounters, Error> {
     let to_error = |error| Error::Resume { file: file.to_owned(), error };
-    let restored = checkpoint::load(file, [&mut frontiers.level, &mut frontiers.next], visited);
+    let mut has_graph = false;
+    let restored =
+        checkpoint::load(file, [&mut frontiers.level, &mut frontiers.next], visited, &mut |read, greatest| {
+            has_graph = liveness.as_mut().map_or(Ok(false), |monitor| monitor.graph.restore(read, greatest))?;
+            Ok(())
+        });
+    liveness.take_if(|_| !has_graph);
     let (counts, values, greatest) = restored.map_err(to_error)?;
     system.recall(&values, &greatest).map_err(|why| to_error(io::Error::other(why)))?;
     if counts.deadlock != limits.deadlock {
@@ -316,35 +337,16 @@ pub(crate) fn merge_coverage(all: impl Iterator<Item = Vec<(String, String, u64)
     totals
 }
 
-impl<'s, 'm, S: System> BreadthFirstSearch<'s, 'm, S>
+impl<S: System> BreadthFirstSearch<'_, '_, S>
 where
     S::Worker: Send,
 {
-    /// Locks the liveness monitor, if the search passes its expansions to one.
-    fn recorder(&self) -> Option<MutexGuard<'_, &'s mut LivenessMonitor<'m, S>>> {
-        self.liveness.as_ref().filter(|_| self.is_recording).map(Mutex::lock)
-    }
-
-    /// Runs a periodic liveness check if one is due. Returns `true` if it has found a violation or failed.
-    fn check_liveness_if_due(&mut self) -> bool {
-        let is_due = self.visited.len() >= self.liveness_due && !*self.stop.get_mut();
-        let Some(mut monitor) = self.liveness.as_ref().filter(|_| is_due).map(Mutex::lock) else { return false };
-        let counts = self.counts(self.last_report.lock().depth, 0);
-        monitor.check_partial(counts, self.deadline, self.on_progress);
-        // The monitor may have expanded states itself. Their violations are the search's to find.
-        self.continuation.iter().for_each(|continuation| drop(continuation.queue.take()));
-        self.liveness_due = monitor.due() + self.excluded.load(Ordering::Relaxed);
-        if !monitor.has_outcome() && self.is_over() {
-            self.stop_at_limit();
-        }
-        monitor.has_outcome()
-    }
-
-    /// Spills the visited set if it is about to exceed its share of the memory budget. The state graph cannot be
-    /// spilled, so it reduces that share, down to a quarter of the budget.
-    fn keep_to_budget(&mut self) -> io::Result<()> {
+    /// Spills the visited set if it is about to exceed its share of the memory budget. The behaviour graph and `extra`
+    /// further bytes reduce that share, down to a quarter of the budget.
+    fn keep_to_budget(&mut self, extra: u64) -> io::Result<()> {
         if let Some(monitor) = &mut self.liveness {
-            self.visited.set_max_bytes(self.memory / 4 * 3 - monitor.get_mut().bytes().min(self.memory / 4 * 2));
+            self.graph_bytes = monitor.get_mut().graph.bytes();
+            self.visited.set_max_bytes(self.memory / 4 * 3 - (self.graph_bytes + extra).min(self.memory / 4 * 2));
         }
         if self.visited.is_nearly_full() {
             self.visited.spill()?;
@@ -354,7 +356,10 @@ where
 
     /// Returns `true` if the search must stop for a reason other than its number of states.
     fn is_over(&self) -> bool {
-        self.deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(self.visited.bytes()));
+        self.deadline
+            .memory
+            .iter()
+            .for_each(|memory| memory.set_budgeted_bytes(self.visited.bytes() + self.graph_bytes));
         self.deadline.stops(self.system)
     }
 
@@ -385,6 +390,8 @@ where
     ) -> io::Result<()> {
         let (width, mut unpacked) = (self.system.width(), Vec::new());
         let (mut expansion, mut deduplicator) = (Expansion::default(), Deduplicator::default());
+        let mut recorder = self.recorders.get(thread).map(Mutex::lock);
+        expansion.wants_actions = recorder.as_ref().is_some_and(|recorder| recorder.wants_actions());
         while !self.must_pause() {
             let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };
@@ -393,7 +400,8 @@ where
             if self.visited.has_duplicates() {
                 states.retain(|state| !self.visited.is_duplicate(worker.key(state)));
             }
-            let count = self.explore_block(from, &states, worker, (&mut expansion, &mut deduplicator), next)?;
+            let buffers = (&mut expansion, &mut deduplicator, recorder.as_deref_mut());
+            let count = self.explore_block(from, &states, worker, buffers, next)?;
             if count < states.len() {
                 // A checkpoint stores only the states that are in a frontier.
                 let mut level = level.lock();
@@ -421,7 +429,7 @@ where
         from: usize,
         block: &[&StateVector],
         worker: &mut S::Worker,
-        (expansion, deduplicator): (&mut Expansion, &mut Deduplicator),
+        (expansion, deduplicator, mut recorder): (&mut Expansion, &mut Deduplicator, Option<&mut Recorder>),
         next: &mut Frontier,
     ) -> io::Result<usize> {
         let (start, mut done) = (Instant::now(), 0);
@@ -447,11 +455,11 @@ where
                 self.unchecked.lock().push((from + done + at, block[done + at..].concat()));
                 states = &states[..=at];
             }
-            // The lock makes the graph and the frontier choose the same representative among equivalent states.
-            let mut recorder = self.recorder();
             deduplicator.enqueue_new(states, view, &self.visited, next)?;
-            recorder.iter_mut().for_each(|monitor| monitor.record(states, view));
-            drop(recorder);
+            if let Some(recorder) = &mut recorder {
+                recorder.stage(view);
+                recorder.commit(states, self.is_first_level, expansion, worker)?;
+            }
             self.count(states.len(), expansion);
             if let Some(dump) = &self.dump {
                 let admitted =
@@ -498,7 +506,9 @@ where
             taken,
         };
         let saved = match self.system.keep() {
-            Some(values) => checkpoint::save(file, &counts, &values, [level, next], &self.visited),
+            Some(values) => {
+                self.with_graph(|graph| checkpoint::save(file, &counts, &values, [level, next], &self.visited, graph))
+            }
             None => Err(io::Error::other("cannot write a checkpoint: only an `Interpreted` model can be resumed")),
         };
         let (now, took) = (self.deadline.elapsed(), self.deadline.elapsed() - start);

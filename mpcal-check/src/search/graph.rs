@@ -1,16 +1,14 @@
-//! The state graph in memory, as adjacency lists in one array. Liveness checking needs it because it visits states
-//! repeatedly.
+//! The whole state graph in memory, as adjacency lists in one array, for programs that inspect it. The searches record
+//! a compressed graph of their own.
 
-pub(crate) mod builder;
-
-use std::collections::BTreeSet;
-use std::ops::Range;
+use std::collections::hash_map::Entry;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use mpcal_values::EvalError;
 
-use self::builder::GraphBuilder;
-use crate::model::system::{Action, Failure, StateVector, System, Worker};
+use crate::model::system::{each_difference, Action, Failure, StateStatus, StateVector, System, Worker};
 
 /// The reachable states of a system and the transitions between them, without the steps that change nothing.
 ///
@@ -23,12 +21,11 @@ pub struct Graph {
     /// For each state, the start and the end of its outgoing edges in `edges`, or [`UNEXPANDED`].
     spans: Vec<[u32; 2]>,
     edges: Vec<Edge>,
-    /// The interned labels, to which edges refer by index. The first one is empty.
+    /// The interned labels, to which edges refer by index.
     labels: Vec<Arc<EdgeLabel>>,
 }
 
-/// The span of a state whose successors are not known yet, or which a constraint excludes. No behaviour passes through
-/// such a state.
+/// The span of a state that a constraint excludes. No behaviour passes through such a state.
 const UNEXPANDED: [u32; 2] = [u32::MAX; 2];
 
 /// An outgoing transition of a state in a [`Graph`]. It leads to a different state, unless it changes only what
@@ -58,6 +55,92 @@ pub(crate) fn initial_failure(error: EvalError) -> Failure {
     Failure::Evaluation("the initial state".into(), error)
 }
 
+/// Returns the failure for a graph that 32-bit indices cannot address.
+pub(crate) fn too_large() -> Failure {
+    let why = EvalError("it is too large for 32-bit indices: use smaller constants".to_owned());
+    Failure::Evaluation("the graph for liveness checking".into(), why)
+}
+
+/// Returns an action that leads from `state` to `successor`, or else to an equivalent state, and that counts for exactly
+/// the fairness conditions `fair`.
+pub(crate) fn find_action(
+    worker: &mut impl Worker,
+    state: &StateVector,
+    successor: &StateVector,
+    fair: &[u16],
+) -> Result<Action, Failure> {
+    let (mut all, mut own) = (Vec::new(), Vec::new());
+    worker.steps(state, &mut |action, next| all.push((action, next.to_vec())))?;
+    let key = worker.key(successor);
+    all.retain(|(action, next)| {
+        own.clear();
+        worker.fair(state, *action, &mut own);
+        own == fair && worker.key(next).is_same_state(key)
+    });
+    let unknown = || {
+        let why = EvalError("the system no longer produces this edge of the state graph".to_owned());
+        Failure::Evaluation(Arc::from("a step"), why)
+    };
+    let found = all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action);
+    found.or_else(|| worker.unrepeatable_action()).ok_or_else(unknown)
+}
+
+/// The number of outgoing edges among which duplicates are detected. Further duplicates only take space.
+const MAX_COMPARED_EDGES: usize = 32;
+
+/// A graph under construction, with the indices of its states and labels.
+struct GraphBuilder {
+    graph: Graph,
+    indices: HashMap<u128, u32>,
+    labels: HashMap<Arc<EdgeLabel>, u32>,
+}
+
+impl GraphBuilder {
+    /// Returns the index of `state`, after adding it if it is new.
+    fn index(&mut self, worker: &mut impl Worker, state: &StateVector) -> u32 {
+        *self.indices.entry(worker.key(state).bits() >> 32).or_insert_with(|| {
+            self.graph.rows.extend_from_slice(state);
+            self.graph.spans.push(UNEXPANDED);
+            self.graph.len() - 1
+        })
+    }
+
+    /// Adds the outgoing edges of the state with index `from`, and their targets.
+    fn expand(&mut self, worker: &mut impl Worker, from: u32) -> Result<(), Failure> {
+        let (state, mut steps, start) = (self.graph.row(from).to_vec(), Vec::new(), self.graph.edges.len());
+        if worker.steps(&state, &mut |action, next| steps.push((action, next.to_vec())))? == StateStatus::Excluded {
+            return Ok(());
+        }
+        if start.max(self.graph.spans.len()) + steps.len() >= u32::MAX as usize {
+            return Err(too_large());
+        }
+        for (action, next) in steps {
+            let (to, mut label) = (self.index(worker, &next), EdgeLabel::default());
+            each_difference(self.graph.row(to), &next, |at| label.patch.push([at as u32, next[at]]));
+            if to == from && label.patch.is_empty() {
+                continue;
+            }
+            worker.fair(&state, action, &mut label.fair);
+            let edge = Edge { to, label: self.intern(label) };
+            if !self.graph.edges[start..].iter().take(MAX_COMPARED_EDGES).any(|other| *other == edge) {
+                self.graph.edges.push(edge);
+            }
+        }
+        self.graph.spans[from as usize] = [start as u32, self.graph.edges.len() as u32];
+        Ok(())
+    }
+
+    fn intern(&mut self, label: EdgeLabel) -> u32 {
+        match self.labels.entry(Arc::new(label)) {
+            Entry::Occupied(known) => *known.get(),
+            Entry::Vacant(new) => {
+                self.graph.labels.push(new.key().clone());
+                *new.insert(self.graph.labels.len() as u32 - 1)
+            }
+        }
+    }
+}
+
 impl Graph {
     /// Builds the state graph of `system`. A state takes 8 bytes, 4 bytes per component and 8 bytes per outgoing edge.
     ///
@@ -78,10 +161,30 @@ impl Graph {
     ///
     /// Returns the first failure in a state or in one of its steps.
     pub fn of_cancellable<S: System>(system: &S, should_stop: impl Fn(u32) -> bool) -> Result<Option<Self>, Failure> {
-        let (mut worker, mut builder) = (system.worker().map_err(initial_failure)?, GraphBuilder::new(system, true));
-        let is_complete = builder.add_all_initial(system, &mut worker, &should_stop)?
-            && builder.explore(&mut worker, &should_stop)?;
-        Ok(is_complete.then(|| builder.finish()))
+        let (rows, spans, edges, labels) = Default::default();
+        let graph = Self { width: system.width(), rows, initial: 0, spans, edges, labels };
+        let mut builder = GraphBuilder { graph, indices: HashMap::default(), labels: HashMap::default() };
+        let (mut worker, mut count, mut is_cancelled) = (system.worker().map_err(initial_failure)?, 0_u64, false);
+        let listed = system.each_initial(&mut |state| {
+            builder.index(&mut worker, state);
+            count += 1;
+            is_cancelled = count.is_multiple_of(64) && should_stop(builder.graph.len());
+            if is_cancelled {
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(())
+        });
+        listed.map_err(initial_failure)?;
+        builder.graph.initial = builder.graph.len();
+        let mut from = 0;
+        while from < builder.graph.len() {
+            if is_cancelled || should_stop(builder.graph.len()) {
+                return Ok(None);
+            }
+            builder.expand(&mut worker, from)?;
+            from += 1;
+        }
+        Ok(Some(builder.graph))
     }
 
     /// Returns the number of states.
@@ -113,7 +216,7 @@ impl Graph {
     #[must_use]
     #[inline]
     pub fn steps(&self, state: u32) -> &[Edge] {
-        let Range { start, end } = self.edge_range(state);
+        let [start, end] = self.spans[state as usize];
         self.edges.get(start as usize..end as usize).unwrap_or_default()
     }
 
@@ -132,76 +235,19 @@ impl Graph {
     ///
     /// Returns `Err` if computing the successors fails or does not produce the edge.
     pub fn action(&self, worker: &mut impl Worker, from: u32, edge: Edge) -> Result<Action, Failure> {
-        let (row, mut all, mut buffer, mut fair) = (self.row(from), Vec::new(), Vec::new(), Vec::new());
-        worker.steps(row, &mut |action, next| all.push((action, next.to_vec())))?;
-        let successor = self.successor(edge, &mut buffer);
-        let key = worker.key(successor);
-        all.retain(|(action, next)| {
-            fair.clear();
-            worker.fair(row, *action, &mut fair);
-            fair == self.fair(edge) && worker.key(next).is_same_state(key)
-        });
-        let unknown = || {
-            let why = EvalError("the system no longer produces this edge of the state graph".to_owned());
-            Failure::Evaluation(Arc::from("a step"), why)
-        };
-        let found = all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action);
-        found.or_else(|| worker.unrepeatable_action()).ok_or_else(unknown)
+        find_action(worker, self.row(from), &self.successor(edge), self.fair(edge))
     }
 
-    /// Returns `true` if the successors of `state` are known, and no constraint excludes it.
-    #[inline]
+    /// Returns `true` unless a constraint excludes `state`.
     pub(crate) fn is_expanded(&self, state: u32) -> bool {
         self.spans[state as usize] != UNEXPANDED
     }
 
-    /// Returns the indices of the outgoing edges of `state`.
-    #[inline]
-    pub(crate) fn edge_range(&self, state: u32) -> Range<u32> {
-        let [start, end] = self.spans[state as usize];
-        start..end
-    }
-
-    #[inline]
-    pub(crate) fn edge(&self, index: u32) -> Edge {
-        self.edges[index as usize]
-    }
-
     /// Returns the state that the transition `edge` really produces, which may differ from the representative of its
-    /// target. `buffer` is scratch space.
-    #[inline]
-    pub(crate) fn successor<'a>(&'a self, edge: Edge, buffer: &'a mut Vec<u32>) -> &'a StateVector {
-        let patch = &self.labels[edge.label as usize].patch;
-        if patch.is_empty() {
-            return self.row(edge.to);
-        }
-        self.row(edge.to).clone_into(buffer);
-        patch.iter().for_each(|[at, value]| buffer[*at as usize] = *value);
-        buffer
-    }
-
-    /// Returns the initial state and the steps by which `state` was discovered.
-    pub(crate) fn path_to(&self, worker: &mut impl Worker, mut state: u32) -> Result<Path, Failure> {
-        // A state is discovered from one with a lower index.
-        let mut parents = vec![None; state as usize + 1];
-        for (from, edge) in (0..state).flat_map(|from| self.steps(from).iter().map(move |edge| (from, *edge))) {
-            if let Some(parent) =
-                parents.get_mut(edge.to as usize).filter(|_| edge.to > from && edge.to >= self.initial)
-            {
-                parent.get_or_insert((from, edge));
-            }
-        }
-        let mut steps = Vec::new();
-        while let Some((from, edge)) = parents[state as usize] {
-            steps.push((self.action(worker, from, edge)?, self.row(state).to_vec()));
-            state = from;
-        }
-        steps.reverse();
-        Ok((self.row(state).to_vec(), steps))
-    }
-
-    /// Returns the fairness conditions whose action has an edge.
-    pub(crate) fn fair_actions(&self) -> BTreeSet<u16> {
-        self.labels.iter().flat_map(|label| &label.fair).copied().collect()
+    /// target.
+    pub(crate) fn successor(&self, edge: Edge) -> Vec<u32> {
+        let mut successor = self.row(edge.to).to_vec();
+        self.labels[edge.label as usize].patch.iter().for_each(|[at, value]| successor[*at as usize] = *value);
+        successor
     }
 }

@@ -12,30 +12,41 @@
 //! The checker first finds the fair cycles, once for all properties. For each conjunct of a property, it then looks
 //! among them for cycles on which a violation could end. Only if there are some does it search for a path to one.
 
+mod behaviours;
 mod components;
 mod cycle;
 mod dead_ends;
 mod evaluator;
 mod formulas;
 pub(crate) mod monitor;
+mod paths;
 mod product;
+pub(crate) mod recorder;
+mod regions;
+mod state_set;
 mod tarjan;
 #[cfg(test)]
 mod tests;
 
+use std::io;
 use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
+use self::behaviours::reader::GraphReader;
+use self::behaviours::BehaviourGraph;
 use self::components::CycleFinder;
 pub(crate) use self::dead_ends::CutOff;
-use self::evaluator::{Evaluator, Halt, Step, Valuation};
+use self::evaluator::{Evaluator, Halt, Valuation};
 use self::formulas::Quantifier::{All, Any};
 use self::formulas::{FormulaId, Formulas};
 use self::product::Behaviour;
+use self::recorder::{Recorder, StutterTest};
+use crate::model::fingerprint::Fingerprint;
 pub use crate::model::formula::Formula;
-use crate::model::system::{Action, Failure, Fairness, System, Worker};
+use crate::model::system::{each_difference, Action, Failure, Fairness, System, Worker};
 use crate::search::graph::{initial_failure, Graph};
+use crate::search::pool::WorkerPool;
 
 /// A named temporal property that every fair behaviour must satisfy.
 ///
@@ -93,8 +104,33 @@ pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -
     let mut worker = system.worker().map_err(initial_failure)?;
     let checker = LivenessChecker::new(system, properties);
     let mut checker = checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?;
-    checker.check(graph, &mut worker, &|| false, &|_| {}).map_err(|(failure, _)| failure)
+    let checked = behaviours_of(system, graph)
+        .and_then(|graph| checker.check(&GraphReader::new(&graph, true), &mut worker, &|| false, &|_| {}));
+    checked.expect("a graph without a memory budget uses no files").map_err(|(failure, _)| failure)
 }
+
+/// Converts `graph` to the form that the checker reads. The states keep their indices.
+fn behaviours_of(system: &impl System, graph: &Graph) -> io::Result<BehaviourGraph> {
+    let mut behaviours = BehaviourGraph::new(system.width(), true, None);
+    let (mut recorder, mut changes) = (Recorder::new(&behaviours, true), Vec::new());
+    for state in 0..graph.len() {
+        let row = graph.row(state);
+        for edge in graph.steps(state) {
+            let next = graph.successor(*edge);
+            changes.clear();
+            each_difference(row, &next, |at| changes.push([at as u32, next[at]]));
+            recorder.push_edge(Fingerprint::of(&[edge.to]), graph.fair(*edge), &changes);
+        }
+        recorder.push_state(Fingerprint::of(&[state]), row, state < graph.initial(), graph.is_expanded(state))?;
+    }
+    recorder.flush()?;
+    recorder.hand_over(&mut behaviours);
+    behaviours.link_all(true, &WorkerPool::new(0), &|| false)?;
+    Ok(behaviours)
+}
+
+/// A counterexample if there is one, or else a failure with the index of its state if that is known.
+type Checked = Result<Option<Lasso>, (Failure, Option<u32>)>;
 
 /// The liveness properties of a system, prepared for checking. It can check a graph repeatedly while the graph grows.
 struct LivenessChecker {
@@ -141,39 +177,38 @@ impl LivenessChecker {
         })
     }
 
-    /// Returns `true` if a property or an assumption has a step predicate.
-    fn has_step_predicates(&self) -> bool {
-        self.formulas.has_step_predicates()
+    fn stutter_test(&self) -> StutterTest {
+        StutterTest { formulas: Arc::new(self.formulas.clone()), conjuncts: self.formulas.operands(All, self.assumed) }
     }
 
-    /// Returns a counterexample that passes only through expanded states of `graph`. Returns `Ok(None)` if there is
-    /// none, or as soon as `should_stop` returns `true`. A predicate's failure comes with the index of its state.
+    /// Returns a counterexample that passes only through expanded states of `graph`. There is none in the result once
+    /// `should_stop` returns `true`.
     ///
     /// Calls `on_violation` with the name of a violated property before it builds the counterexample.
     fn check(
         &mut self,
-        graph: &Graph,
+        graph: &GraphReader<'_>,
         worker: &mut impl Worker,
         should_stop: &dyn Fn() -> bool,
         on_violation: &dyn Fn(&Arc<str>),
-    ) -> Result<Option<Lasso>, (Failure, Option<u32>)> {
+    ) -> io::Result<Checked> {
         let mut at = 0;
         let found = self.search(graph, worker, should_stop, on_violation, &mut at);
         let name = || self.violations[at].0.clone();
-        match found {
-            Ok(Some(behaviour)) => {
-                lasso(name(), &behaviour, graph, worker).map(Some).map_err(|failure| (failure, None))
-            }
-            Ok(None) | Err(Halt::Stopped) => Ok(None),
-            Err(Halt::Failed(failure, state)) => Err((failure, Some(state))),
+        let lasso = |behaviour| paths::lasso(name(), behaviour, graph, worker);
+        Ok(match found.and_then(|found| found.map(lasso).transpose()) {
+            Ok(found) => Ok(found),
+            Err(Halt::Stopped) => Ok(None),
+            Err(Halt::Failed(failure, state)) => Err((*failure, state)),
             Err(Halt::TooComplex) => Err((Failure::Evaluation(name(), too_complex("the formula")), None)),
-        }
+            Err(Halt::Io(error)) => return Err(error),
+        })
     }
 
     /// Searches for a fair behaviour that satisfies one of `violations`, and leaves the index of that one in `at`.
     fn search(
         &mut self,
-        graph: &Graph,
+        graph: &GraphReader<'_>,
         worker: &mut impl Worker,
         should_stop: &dyn Fn() -> bool,
         on_violation: &dyn Fn(&Arc<str>),
@@ -190,7 +225,7 @@ impl LivenessChecker {
         }
         let fairness = self.formulas.junction(All, &fairness);
         let evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
-        let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness)?;
+        let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness, self.finds_cut_offs)?;
         for (index, (name, formula)) in self.violations.iter().enumerate() {
             *at = index;
             if let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| on_violation(name))? {
@@ -200,22 +235,4 @@ impl LivenessChecker {
         self.cut_offs = self.finds_cut_offs.then(|| dead_ends::cut_offs(cycles, &self.violations));
         Ok(None)
     }
-}
-
-/// Converts `behaviour` to states and actions, without its stuttering steps.
-fn lasso(property: Arc<str>, behaviour: &Behaviour, graph: &Graph, worker: &mut impl Worker) -> Result<Lasso, Failure> {
-    let first = graph.row(behaviour.prefix.first().unwrap_or(&behaviour.cycle[0]).from).to_vec();
-    let edges = |steps: &[Step]| steps.iter().filter_map(|step| Some((step.from, step.edge(graph)?))).collect();
-    let (mut prefix, mut cycle): (Vec<_>, Vec<_>) = (edges(&behaviour.prefix), edges(&behaviour.cycle));
-    // If the prefix ends like the cycle, the same behaviour can enter the cycle earlier.
-    while !prefix.is_empty() && prefix.last() == cycle.last() {
-        prefix.pop();
-        cycle.rotate_right(1);
-    }
-    let back_to = (!cycle.is_empty()).then_some(prefix.len());
-    let mut steps = Vec::new();
-    for (from, edge) in prefix.into_iter().chain(cycle) {
-        steps.push((graph.action(worker, from, edge)?, graph.row(edge.to).to_vec()));
-    }
-    Ok(Lasso { property, first, steps, back_to })
 }

@@ -105,7 +105,7 @@ impl ControlGroup {
 pub(crate) struct MemoryWatch {
     /// The time of the next measurement, in milliseconds since the search started.
     due: AtomicU64,
-    /// The memory of the visited set, which keeps to its budget and grows in small steps.
+    /// The memory of the visited set and the behaviour graph, which keep to their budget and grow in small steps.
     budgeted_bytes: AtomicU64,
 }
 
@@ -131,8 +131,8 @@ impl MemoryWatch {
         let reserve = MIN_RESERVE + used.saturating_sub(self.budgeted_bytes.load(Ordering::Relaxed)) / 2;
         (left < reserve).then(|| {
             format!(
-                "memory is running out ({} MiB in use, {} MiB left): values, cached transitions and the graph for \
-                 liveness checking cannot be spilled to disk; bound the model with smaller constants or a CONSTRAINT, \
+                "memory is running out ({} MiB in use, {} MiB left): values, cached transitions and the tables of a \
+                 liveness check cannot be spilled to disk; bound the model with smaller constants or a CONSTRAINT, \
                  lower the memory budget for states, or use a machine with more memory",
                 used >> 20,
                 left >> 20

@@ -22,6 +22,11 @@ impl WorkerPool {
         Self { count, threads: OnceLock::new() }
     }
 
+    /// Returns the number of threads, including the calling one.
+    pub(crate) fn thread_count(&self) -> usize {
+        self.count + 1
+    }
+
     /// Applies `work` to all `items` in parallel and returns the results in order. The first item runs on the calling
     /// thread. If there are too few threads, items wait for a free one.
     pub(crate) fn map<T: Send, R: Send>(&self, items: impl Iterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {

@@ -7,6 +7,7 @@
 //! 3. The frontier blocks of the current level, then those of the next level.
 //! 4. For each of the two levels, the frontier states that turned out to be duplicates.
 //! 5. The visited set.
+//! 6. If the search has recorded a graph for liveness checking, a marker and that graph.
 //!
 //! A checkpoint is written to a temporary file, flushed with fsync and then renamed over the old checkpoint.
 
@@ -27,7 +28,17 @@ use crate::store::visited::{VisitedEntry, VisitedSet};
 /// Raise the format number when the file format changes. Also raise it whenever an unchanged model gets different
 /// states or verdicts, for example after a fix to an operator or to the parsing of configurations. A checkpoint
 /// identifies its model by the source text alone, so it cannot detect such a change.
-const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 6");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 6");
+
+/// The block that ends the visited set if a graph follows. No batch of visited states has this length.
+const GRAPH_MARKER: &[u8] = b"graph";
+
+/// A function that passes the blocks of a graph to its argument.
+pub(crate) type GraphWriter<'g> = &'g dyn Fn(&mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()>;
+
+/// A function that takes the blocks of a graph from its first argument, and raises the largest ids in its second one.
+pub(crate) type GraphLoader<'g> =
+    &'g mut dyn FnMut(&mut dyn FnMut() -> io::Result<Vec<u8>>, &mut [u32]) -> io::Result<()>;
 
 /// Returns `true` if the checkpoint in `file` was written by an earlier version of the checker. A search cannot resume
 /// from such a checkpoint, and starts again from the initial states.
@@ -77,6 +88,7 @@ pub(crate) fn save(
     values: &[u8],
     levels: [&mut Frontier; 2],
     visited: &VisitedSet,
+    graph: Option<GraphWriter<'_>>,
 ) -> io::Result<()> {
     let mut name = file.as_os_str().to_owned();
     name.push(".new");
@@ -96,22 +108,27 @@ pub(crate) fn save(
     visited.duplicates().iter().try_for_each(|duplicates| write(bytemuck::cast_slice(duplicates), &mut out))?;
     let numbers = |states: Vec<VisitedEntry>| states.into_iter().map(|VisitedEntry(number)| number).collect::<Vec<_>>();
     visited.for_each_batch(|states| write(bytemuck::cast_slice(&numbers(states)), &mut out))?;
+    if let Some(graph) = graph {
+        write(GRAPH_MARKER, &mut out)?;
+        graph(&mut |block| write(block, &mut out))?;
+    }
     out.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
     std::fs::rename(new, file)
 }
 
 /// Restores a search from the checkpoint in `file`. Fills `levels` (the current and the next frontier) and `visited`,
-/// which must all be empty.
+/// which must all be empty. Calls `graph` if the checkpoint has a graph for liveness checking.
 ///
 /// A state is stored as a vector of ids, and each id stands for a value. The result has three parts:
 ///
 /// 1. the search's counters;
 /// 2. the serialized table that maps ids to values;
-/// 3. for each position of the state vector, the largest id that occurs there in either frontier.
+/// 3. for each position of the state vector, the largest id that occurs there in a frontier or in the graph.
 pub(crate) fn load(
     file: &Path,
     levels: [&mut Frontier; 2],
     visited: &mut VisitedSet,
+    graph: GraphLoader<'_>,
 ) -> io::Result<(SearchCounters, Vec<u8>, Vec<u32>)> {
     let mut input = BlockReader::open(file)?;
     let head = input.block()?;
@@ -134,7 +151,13 @@ pub(crate) fn load(
     }
     visited.restore_duplicates([input.numbers()?, input.numbers()?]);
     while input.left > 0 {
-        let states: Vec<_> = input.numbers()?.into_iter().map(VisitedEntry::from_checkpoint).collect();
+        let block = input.block()?;
+        if block == GRAPH_MARKER {
+            graph(&mut || input.block(), &mut greatest)?;
+            break;
+        }
+        let numbers = block.chunks_exact(size_of::<u128>()).map(bytemuck::pod_read_unaligned);
+        let states: Vec<_> = numbers.map(VisitedEntry::from_checkpoint).collect();
         visited.add_all(&states);
         if visited.is_full() {
             visited.spill()?;
@@ -144,7 +167,7 @@ pub(crate) fn load(
     is_consistent.then_some((counts, values, greatest)).ok_or_else(corrupt)
 }
 
-fn write(block: &[u8], out: &mut impl Write) -> io::Result<()> {
+pub(crate) fn write(block: &[u8], out: &mut impl Write) -> io::Result<()> {
     out.write_all(&(block.len() as u64).to_le_bytes())?;
     out.write_all(&checksum(block).to_le_bytes())?;
     out.write_all(block)
@@ -152,20 +175,20 @@ fn write(block: &[u8], out: &mut impl Write) -> io::Result<()> {
 
 /// A reader of a checkpoint file that may be corrupt. It tracks the remaining bytes, so that a corrupt length cannot
 /// cause a huge allocation.
-struct BlockReader {
+pub(crate) struct BlockReader {
     file: BufReader<File>,
     left: u64,
 }
 
 impl BlockReader {
-    fn open(file: &Path) -> io::Result<Self> {
+    pub(crate) fn open(file: &Path) -> io::Result<Self> {
         let file = File::open(file)?;
         Ok(Self { left: file.metadata()?.len(), file: BufReader::new(file) })
     }
 
     /// Reads the next length-prefixed block of bytes from the checkpoint file. Fails if the block is truncated or its
     /// checksum is wrong.
-    fn block(&mut self) -> io::Result<Vec<u8>> {
+    pub(crate) fn block(&mut self) -> io::Result<Vec<u8>> {
         let (mut length, mut hash) = ([0; 8], [0; 8]);
         self.left = self.left.checked_sub(16).ok_or_else(corrupt)?;
         self.file.read_exact(&mut length)?;
@@ -183,7 +206,7 @@ impl BlockReader {
     }
 }
 
-fn corrupt() -> io::Error {
+pub(crate) fn corrupt() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "the file is not a checkpoint, or it is corrupt")
 }
 

@@ -244,7 +244,7 @@ impl FrontierBlock {
 impl PackedStates {
     /// Compresses the states in `rows`, which holds `width` ids per state. Each state is encoded as its difference from
     /// the one before. `rows` must therefore begin with an extra all-zero state, which is not stored.
-    fn new(rows: &[u32], width: usize) -> Self {
+    pub(crate) fn new(rows: &[u32], width: usize) -> Self {
         let (states, mut next) = (&rows[width..], 0);
         let mut bytes = Vec::with_capacity(2 * states.len());
         each_difference(rows, states, |at| {
@@ -276,7 +276,7 @@ impl PackedStates {
 
 /// Appends `number` as an LEB128 varint, with seven bits per byte. Most numbers are small and take one byte.
 #[inline(always)]
-fn write_varint(mut number: u32, out: &mut Vec<u8>) {
+pub(crate) fn write_varint(mut number: u32, out: &mut Vec<u8>) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
         number >>= 7;
@@ -286,7 +286,7 @@ fn write_varint(mut number: u32, out: &mut Vec<u8>) {
 
 /// Reads a varint that [`write_varint`] wrote. Returns `None` if the input ends early or the varint is too long.
 #[inline(always)]
-fn read_varint(bytes: &mut &[u8]) -> Option<u32> {
+pub(crate) fn read_varint(bytes: &mut &[u8]) -> Option<u32> {
     let (mut number, mut shift) = (0, 0);
     loop {
         let (byte, rest) = bytes.split_first()?;

@@ -79,7 +79,7 @@ impl VisitedEntry {
 
     /// Returns the inclusive range in which the parent's [`high_bits`](Self::high_bits) lie, or `None` for an initial
     /// state. It is a range because the entry stores only part of the parent's fingerprint.
-    fn parent_range(self) -> Option<(u64, u64)> {
+    pub(crate) fn parent_range(self) -> Option<(u64, u64)> {
         let (from, known) =
             ((self.0 as u64) << (u64::BITS - PAYLOAD_BITS), u64::MAX << (u64::BITS - PAYLOAD_BITS + FLAG_BITS));
         (from & known != 0).then_some((from & known, from | !known))
@@ -367,7 +367,7 @@ impl VisitedSet {
 
     /// Looks up visited states by a partial fingerprint, both in memory and in the spill files. Returns each entry
     /// whose fingerprint has its high 64 bits in the inclusive `range`.
-    fn within(&self, range: (u64, u64)) -> io::Result<Vec<VisitedEntry>> {
+    pub(crate) fn within(&self, range: (u64, u64)) -> io::Result<Vec<VisitedEntry>> {
         let mut entries: Vec<VisitedEntry> = self.shards[shard(range.0)].lock().within(range).collect();
         self.runs.iter().try_for_each(|run| run.reader().within(range, &mut entries))?;
         Ok(entries)

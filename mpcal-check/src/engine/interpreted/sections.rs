@@ -93,7 +93,7 @@ impl PropertyEvaluator {
             Ok(true) => self.shared.canonical_fingerprint(&self.engine.interpreted(state), &mut self.images),
             // An excluded state is not expanded, so it must not hide an equivalent state that is. Its fingerprint is
             // offset by a change to a component that does not exist.
-            _ => Fingerprint::of(state).changed(Fingerprint::change(u32::MAX, 0, 1)),
+            _ => self.shared.exact_fingerprint(state, &mut self.images).changed(Fingerprint::change(u32::MAX, 0, 1)),
         }
     }
 
@@ -238,14 +238,16 @@ impl Worker for Sections {
         // Reductions, action constraints and action properties all need each successor as a full state, not only as a
         // delta.
         if !(is_plain && shared.action_constraints.is_empty() && shared.steps.is_empty()) {
-            return scratch.step_by_step(self, states, is_plain, |worker, from, rows| {
-                worker.visit_successors(states[from as usize], Some(from), &mut |_, next| rows.extend_from_slice(next))
+            return scratch.step_by_step(self, states, is_plain, |worker, from, successors| {
+                let state = states[from as usize];
+                worker.visit_successors(state, Some(from), &mut |action, next| successors.push(action, next))
             });
         }
         for state in states {
             scratch.push(|from, steps| {
                 self.visit(state, |memo_client, evaluator| memo_client.list(from, state, evaluator, steps))
             });
+            self.memo_client.list_actions(state, scratch);
         }
         ExpansionView { expansion: scratch, deltas: self.memo_client.deltas() }
     }

@@ -64,12 +64,10 @@ where
         }
         let entries: Vec<_> = keys.iter().map(|key| VisitedEntry::new(*key, None)).collect();
         self.generated.fetch_add(entries.len() as u64, Ordering::Relaxed);
-        let mut monitor = self.recorder();
         let is_wanted = may_be_far || self.continuation.is_some();
         let mut is_checking = is_wanted && self.system.checks_states_on_discovery();
         for at in self.visited.add_all(&entries).into_iter().map(|at| at as usize) {
             next.push(states[at], ComponentChanges::default())?;
-            monitor.iter_mut().for_each(|monitor| monitor.record_initial(keys[at], states[at]));
             if let Some(failure) = is_checking.then(|| worker.check_state(states[at]).err()).flatten() {
                 is_checking = false;
                 if self.deadline.is_abandoned(self.system) {
@@ -86,7 +84,7 @@ where
     fn enforce_limits(&mut self) -> io::Result<()> {
         if self.visited.is_full() || self.exceeds_state_limit() {
             self.visited.resolve_pending()?;
-            self.keep_to_budget()?;
+            self.keep_to_budget(0)?;
         }
         if self.failure.get_mut().is_none() && (self.exceeds_state_limit() || self.is_over()) {
             self.stop_at_limit();

@@ -9,29 +9,40 @@
 
 use foldhash::HashMap;
 
-use super::evaluator::{Evaluator, Halt, Step, TruthTable};
+use super::behaviours::reader::Step;
+use super::evaluator::{Evaluator, Halt, TruthTable};
 use super::formulas::Quantifier::{All, Any};
 use super::formulas::{FormulaId, Formulas, Node, TRUE};
-use super::tarjan::{Partition, Tarjan};
+use super::regions::Regions;
+use super::state_set::{StateSet, StateSetBuilder};
+use super::tarjan::Tarjan;
 use crate::model::system::Worker;
 
 /// A part of the state graph, and the conjuncts of the acceptance condition that a cycle in it must meet.
 #[derive(Clone)]
 pub(super) struct Subgraph {
-    /// The states, in increasing order.
-    pub(super) states: Vec<u32>,
+    pub(super) states: StateSet,
     /// The conditions that a step must satisfy to belong to the subgraph.
     pub(super) filters: Vec<FormulaId>,
     pub(super) clauses: Vec<FormulaId>,
 }
 
 /// The places in which a fair, accepting cycle exists.
-#[derive(Default)]
-pub(super) struct Accepting {
-    /// States in which stuttering is such a cycle. A state of one of the `components` may be missing.
-    stuttering: Vec<u32>,
-    /// Strongly connected subgraphs of which a complete tour is such a cycle. They may overlap.
-    pub(super) components: Vec<Subgraph>,
+struct Accepting {
+    /// States in which stuttering is such a cycle. One of the `touring` states may be missing.
+    stuttering: StateSetBuilder,
+    /// The states of the strongly connected subgraphs of which a complete tour is such a cycle.
+    touring: StateSetBuilder,
+    /// A state of interest, and the first of those subgraphs that contains it.
+    wanted: Option<u32>,
+    component: Option<Subgraph>,
+}
+
+impl Accepting {
+    fn new(state_count: u32, wanted: Option<u32>) -> Self {
+        let (stuttering, touring) = (StateSetBuilder::new(state_count), StateSetBuilder::new(state_count));
+        Self { stuttering, touring, wanted, component: None }
+    }
 }
 
 /// The result of testing an acceptance condition on a strongly connected subgraph.
@@ -45,9 +56,6 @@ pub(super) enum Outcome {
     Open(FormulaId),
 }
 
-/// The index in [`CycleFinder::region_of`] of a state that is in no region.
-const NO_REGION: u32 = u32::MAX;
-
 /// The search for fair cycles in one state graph.
 pub(super) struct CycleFinder<'a, W> {
     pub(super) formulas: &'a mut Formulas,
@@ -58,29 +66,29 @@ pub(super) struct CycleFinder<'a, W> {
     /// The conjunct that most recently ruled out a component.
     last_refutation: FormulaId,
     /// For each SCC of the graph that has fair cycles of edges, the states on those cycles.
-    regions: Vec<Vec<u32>>,
-    region_of: Vec<u32>,
+    regions: Regions,
     /// The states outside all regions in which stuttering is fair.
-    stuttering: Vec<u32>,
+    stuttering: StateSet,
     /// For each acceptance condition, the states of the regions that lie on a fair cycle which meets it.
     on_cycle: HashMap<FormulaId, TruthTable>,
     has_cycle: HashMap<FormulaId, bool>,
-    /// For each state, `true` if it is in the component that is being tested.
-    is_inside: Vec<bool>,
+    /// A bitmap of the states in the component that is being tested.
+    inside: Vec<u32>,
     tarjan: Tarjan,
-    /// The *traps*: the SCCs that no edge leaves and that have no fair cycle. Those without a cycle are listed apart.
-    traps: Partition,
+    /// The *traps*: the SCCs that no edge leaves and that have no fair cycle. They are listed only on request.
+    traps: Regions,
     /// `true` if the regions are the traps, and only a complete tour of a dead end counts as a fair cycle.
     pub(super) is_touring_traps: bool,
 }
 
 impl<'a, W: Worker> CycleFinder<'a, W> {
     /// Finds the cycles among the expanded states of the graph that meet the acceptance condition `fairness`. All later
-    /// searches look only at those.
+    /// searches look only at those. `lists_traps` must be `true` for [`switch_to_traps`](Self::switch_to_traps).
     pub(super) fn new(
         formulas: &'a mut Formulas,
         evaluator: Evaluator<'a, W>,
         fairness: FormulaId,
+        lists_traps: bool,
     ) -> Result<Self, Halt> {
         let graph = evaluator.graph;
         let mut own = Self {
@@ -88,72 +96,67 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             formulas,
             evaluator,
             last_refutation: TRUE,
-            regions: Vec::new(),
-            region_of: vec![NO_REGION; graph.len() as usize],
-            stuttering: Vec::new(),
+            regions: Regions::new(graph.len()),
+            stuttering: StateSet::default(),
             on_cycle: HashMap::default(),
             has_cycle: HashMap::default(),
-            is_inside: vec![false; graph.len() as usize],
+            inside: vec![0; graph.len().div_ceil(32) as usize],
             tarjan: Tarjan::new(graph.len()),
-            traps: Partition::default(),
+            traps: Regions::new(if lists_traps { graph.len() } else { 0 }),
             is_touring_traps: false,
         };
-        let states: Vec<_> = (0..graph.len()).filter(|state| graph.is_expanded(*state)).collect();
-        let Partition { acyclic, cyclic } = own.tarjan.partition(&mut own.evaluator, own.formulas, &states, &[])?;
-        for state in acyclic {
+        let states = (0..graph.len()).filter(|state| graph.is_expanded(*state)).collect();
+        let mut partition = own.tarjan.partition(&mut own.evaluator, own.formulas, &states, &[])?;
+        let mut stuttering = StateSetBuilder::new(graph.len());
+        for state in partition.acyclic.iter() {
             if own.may_stutter(state)? {
-                own.stuttering.push(state);
-            } else if graph.steps(state).iter().all(|edge| !graph.is_expanded(edge.to)) {
-                own.traps.acyclic.push(state);
+                stuttering.insert(state);
+            } else if lists_traps && graph.steps(state)?.all(|step| !graph.is_expanded(step.to)) {
+                own.traps.add(&StateSet::from_iter([state]));
             }
         }
-        for states in cyclic {
-            let (mut accepting, mut todo) = (Accepting::default(), Vec::new());
-            let whole = states.clone();
-            let component = Subgraph { states, filters: Vec::new(), clauses: own.fairness.clone() };
+        while let Some(states) = partition.next_cyclic()? {
+            let (mut accepting, mut todo) = (Accepting::new(graph.len(), None), Vec::new());
+            let component = Subgraph { states: states.clone(), filters: Vec::new(), clauses: own.fairness.clone() };
             own.test_component(component, &mut accepting, &mut todo)?;
             own.refine(todo, TRUE, &mut accepting)?;
-            if accepting.components.is_empty() && accepting.stuttering.is_empty() && own.is_closed(&whole) {
-                own.traps.cyclic.push(whole);
+            let (region, still) = (accepting.touring.finish(), accepting.stuttering.finish());
+            if lists_traps && region.is_empty() && still.is_empty() && own.is_closed(&states)? {
+                own.traps.add(&states);
             }
-            let mut region: Vec<_> = accepting.components.into_iter().flat_map(|component| component.states).collect();
-            region.sort_unstable();
-            region.dedup();
-            region.iter().for_each(|state| own.region_of[*state as usize] = own.regions.len() as u32);
-            own.stuttering
-                .extend(accepting.stuttering.iter().filter(|state| own.region_of[**state as usize] == NO_REGION));
-            own.regions.extend(Some(region).filter(|region| !region.is_empty()));
+            own.regions.add(&region);
+            still.iter().filter(|state| !own.regions.contains(*state)).for_each(|state| stuttering.insert(state));
         }
+        own.stuttering = stuttering.finish();
         Ok(own)
     }
 
     /// Returns `true` if no edge leads from `states` to another expanded state.
-    fn is_closed(&mut self, states: &[u32]) -> bool {
-        let graph = self.evaluator.graph;
-        states.iter().for_each(|state| self.is_inside[*state as usize] = true);
-        let mut edges = states.iter().rev().flat_map(|state| graph.steps(*state));
-        let is_closed = edges.all(|edge| self.is_inside[edge.to as usize] || !graph.is_expanded(edge.to));
-        states.iter().for_each(|state| self.is_inside[*state as usize] = false);
-        is_closed
+    fn is_closed(&mut self, states: &StateSet) -> Result<bool, Halt> {
+        let (graph, mut is_closed) = (self.evaluator.graph, true);
+        self.mark(states, true);
+        for state in states.iter().rev() {
+            if graph.steps(state)?.any(|step| !self.is_inside(step.to) && graph.is_expanded(step.to)) {
+                is_closed = false;
+                break;
+            }
+        }
+        self.mark(states, false);
+        Ok(is_closed)
     }
 
     /// Makes all later searches look at [dead ends](super::dead_ends) instead of fair cycles. Returns `false` if there
     /// can be none.
     pub(super) fn switch_to_traps(&mut self) -> bool {
-        let Partition { acyclic, cyclic } = std::mem::take(&mut self.traps);
-        self.regions = acyclic.into_iter().map(|state| vec![state]).chain(cyclic).collect();
-        self.region_of.fill(NO_REGION);
-        for (region, states) in (0..).zip(&self.regions) {
-            states.iter().for_each(|state| self.region_of[*state as usize] = region);
-        }
+        self.regions = std::mem::replace(&mut self.traps, Regions::new(0));
         (self.stuttering, self.on_cycle, self.has_cycle) = Default::default();
         self.is_touring_traps = true;
-        !self.regions.is_empty()
+        !self.regions.heads.is_empty()
     }
 
     /// Returns the states in the region of `state`, which must be in one.
-    pub(super) fn region(&self, state: u32) -> &[u32] {
-        &self.regions[self.region_of[state as usize] as usize]
+    pub(super) fn region(&self, state: u32) -> StateSet {
+        self.regions.of(state)
     }
 
     /// Returns `true` if stuttering forever in `state` is fair.
@@ -161,16 +164,22 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if let Some(known) = self.evaluator.valuation.may_stutter.get(state) {
             return Ok(known);
         }
-        let mut is_fair = true;
+        let is_fair = match self.evaluator.graph.may_stutter(state) {
+            Some(recorded) => recorded,
+            None => self.is_stuttering_fair(state)?,
+        };
+        self.evaluator.valuation.may_stutter.set(state, is_fair);
+        Ok(is_fair)
+    }
+
+    fn is_stuttering_fair(&mut self, state: u32) -> Result<bool, Halt> {
         for at in 0..self.fairness.len() {
             if !self.evaluator.holds(self.formulas, self.fairness[at], Step::stutter(state))? {
                 self.fairness[..=at].rotate_right(1);
-                is_fair = false;
-                break;
+                return Ok(false);
             }
         }
-        self.evaluator.valuation.may_stutter.set(state, is_fair);
-        Ok(is_fair)
+        Ok(true)
     }
 
     /// Returns `true` if stuttering forever in `state` is fair and meets `acceptance`.
@@ -183,12 +192,16 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if let Some(known) = self.has_cycle.get(&acceptance) {
             return Ok(*known);
         }
-        let mut found = false;
-        for at in 0..self.stuttering.len() {
-            found = found || self.accepts_stuttering(acceptance, self.stuttering[at])?;
+        let (mut found, stuttering) = (false, std::mem::take(&mut self.stuttering));
+        for state in stuttering.iter() {
+            found = self.accepts_stuttering(acceptance, state)?;
+            if found {
+                break;
+            }
         }
-        for region in 0..self.regions.len() {
-            found = found || self.search_region(acceptance, region)?;
+        self.stuttering = stuttering;
+        for region in 0..self.regions.heads.len() {
+            found = found || self.search_region(acceptance, self.regions.heads[region])?;
         }
         self.has_cycle.insert(acceptance, found);
         Ok(found)
@@ -196,8 +209,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
 
     /// Returns `true` if a fair cycle through `state` meets `acceptance`.
     pub(super) fn is_on_cycle(&mut self, acceptance: FormulaId, state: u32) -> Result<bool, Halt> {
-        let region = self.region_of[state as usize];
-        if region == NO_REGION {
+        if !self.regions.contains(state) {
             // A state in which stuttering is fair lies on a fair cycle, so `new` has either put it into a region or
             // recorded that.
             let is_fair = !self.is_touring_traps && self.evaluator.valuation.may_stutter.get(state) == Some(true);
@@ -205,36 +217,46 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         }
         let known = |own: &Self| own.on_cycle.get(&acceptance)?.get(state);
         if known(self).is_none() {
-            self.search_region(acceptance, region as usize)?;
+            self.search_region(acceptance, state)?;
         }
         Ok(known(self) == Some(true))
     }
 
-    /// Records which states of a region lie on a fair cycle that meets `acceptance`. Returns `true` if any does.
-    fn search_region(&mut self, acceptance: FormulaId, region: usize) -> Result<bool, Halt> {
-        let table = self.on_cycle.entry(acceptance).or_default();
-        if table.get(self.regions[region][0]).is_some() {
-            return Ok(self.regions[region].iter().any(|state| table.get(*state) == Some(true)));
+    /// Records which states in the region of `member` lie on a fair cycle that meets `acceptance`. Returns `true` if any
+    /// does.
+    fn search_region(&mut self, acceptance: FormulaId, member: u32) -> Result<bool, Halt> {
+        let (region, table) = (self.region(member), self.on_cycle.entry(acceptance).or_default());
+        if table.get(member).is_some() {
+            return Ok(region.iter().any(|state| table.get(state) == Some(true)));
         }
-        if self.is_touring_traps {
-            let is_accepted = self.is_accepting_dead_end(acceptance, self.regions[region].clone())?;
-            let table = self.on_cycle.entry(acceptance).or_default();
-            self.regions[region].iter().for_each(|state| table.set(*state, is_accepted));
-            return Ok(is_accepted);
-        }
-        let Accepting { stuttering, components } = self.accepting_near(acceptance, self.regions[region][0])?;
+        let accepted = if self.is_touring_traps {
+            let is_accepted = self.is_accepting_dead_end(acceptance, region.clone())?;
+            [if is_accepted { region.clone() } else { StateSet::default() }, StateSet::default()]
+        } else {
+            let Accepting { stuttering, touring, .. } = self.accepting_in(acceptance, region.clone(), None)?;
+            [stuttering.finish(), touring.finish()]
+        };
         let table = self.on_cycle.entry(acceptance).or_default();
-        self.regions[region].iter().for_each(|state| table.set(*state, false));
-        let states = components.iter().flat_map(|component| &component.states).chain(&stuttering);
-        states.for_each(|state| table.set(*state, true));
-        Ok(!stuttering.is_empty() || !components.is_empty())
+        region.iter().for_each(|state| table.set(state, false));
+        accepted.iter().flat_map(StateSet::iter).for_each(|state| table.set(state, true));
+        Ok(accepted.iter().any(|states| !states.is_empty()))
     }
 
-    /// Returns the fair cycles that meet `acceptance` in the region of `state`, which must be in a region.
-    pub(super) fn accepting_near(&mut self, acceptance: FormulaId, state: u32) -> Result<Accepting, Halt> {
-        let states = self.region(state).to_vec();
+    /// Returns a subgraph with `state` of which a tour is fair and meets `acceptance`. There must be one.
+    pub(super) fn accepting_component(&mut self, acceptance: FormulaId, state: u32) -> Result<Subgraph, Halt> {
+        let accepting = self.accepting_in(acceptance, self.region(state), Some(state))?;
+        Ok(accepting.component.expect("the state lies on an accepting cycle"))
+    }
+
+    /// Returns the fair cycles among `states` that meet `acceptance`.
+    fn accepting_in(
+        &mut self,
+        acceptance: FormulaId,
+        states: StateSet,
+        wanted: Option<u32>,
+    ) -> Result<Accepting, Halt> {
         let clauses = [self.formulas.operands(All, acceptance), self.fairness.clone()].concat();
-        let mut accepting = Accepting::default();
+        let mut accepting = Accepting::new(self.evaluator.graph.len(), wanted);
         self.refine(vec![Subgraph { states, filters: Vec::new(), clauses }], acceptance, &mut accepting)?;
         Ok(accepting)
     }
@@ -248,7 +270,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         accepting: &mut Accepting,
     ) -> Result<(), Halt> {
         while let Some(Subgraph { states, mut filters, clauses: all }) = todo.pop() {
-            let (mut clauses, mut invariants, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+            let (mut clauses, mut invariants, mut kept) = (Vec::new(), Vec::new(), StateSet::default());
             for clause in all {
                 match self.formulas.node(clause) {
                     Node::Temporal(All, condition) if self.formulas.reads_step(*condition) => filters.push(*condition),
@@ -256,18 +278,18 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                     Node::Literal(..) | Node::Junction(..) | Node::Temporal(Any, _) => clauses.push(clause),
                 }
             }
-            for state in states {
+            for state in states.iter() {
                 if self.evaluator.all_hold(self.formulas, &invariants, Step::stutter(state))? {
                     kept.push(state);
                 }
             }
-            let partition = self.tarjan.partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
-            for state in partition.acyclic {
+            let mut partition = self.tarjan.partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
+            for state in partition.acyclic.iter() {
                 if self.accepts_stuttering(acceptance, state)? {
-                    accepting.stuttering.push(state);
+                    accepting.stuttering.insert(state);
                 }
             }
-            for states in partition.cyclic {
+            while let Some(states) = partition.next_cyclic()? {
                 let component = Subgraph { states, filters: filters.clone(), clauses: clauses.clone() };
                 self.test_component(component, accepting, &mut todo)?;
             }
@@ -287,7 +309,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             component.clauses.swap(0, at);
         }
         let (mut met, mut open, mut is_possible) = (Vec::new(), Vec::new(), true);
-        self.mark(&component, true);
+        self.mark(&component.states, true);
         for clause in &component.clauses {
             match self.test(*clause, &component)? {
                 Outcome::Met => met.push(*clause),
@@ -303,7 +325,7 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         for clause in open.into_iter().filter(|_| is_possible) {
             if self.test(clause, &component)? == Outcome::Met { &mut met } else { &mut unmet }.push(clause);
         }
-        self.mark(&component, false);
+        self.mark(&component.states, false);
         if !is_possible {
             return Ok(());
         }
@@ -315,19 +337,28 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 todo.push(Subgraph { clauses, ..component.clone() });
             }
         } else {
-            accepting.components.push(component);
+            component.states.iter().for_each(|state| accepting.touring.insert(state));
+            if accepting.wanted.is_some_and(|state| component.states.contains(state)) {
+                accepting.component.get_or_insert(component);
+            }
         }
         Ok(())
     }
 
     /// Selects or deselects the component to which [`test`](Self::test) and [`contains`](Self::contains) refer.
-    pub(super) fn mark(&mut self, component: &Subgraph, is_inside: bool) {
-        component.states.iter().for_each(|state| self.is_inside[*state as usize] = is_inside);
+    pub(super) fn mark(&mut self, states: &StateSet, is_inside: bool) {
+        states.words.iter().for_each(|[index, bits]| self.inside[*index as usize] = if is_inside { *bits } else { 0 });
     }
 
-    /// Returns `true` if `step`, which leads to the state `to`, belongs to the marked `component`.
-    pub(super) fn contains(&mut self, component: &Subgraph, step: Step, to: u32) -> Result<bool, Halt> {
-        Ok(self.is_inside[to as usize] && self.evaluator.all_hold(self.formulas, &component.filters, step)?)
+    #[inline]
+    fn is_inside(&self, state: u32) -> bool {
+        self.inside.get(state as usize / 32).is_some_and(|bits| bits >> (state % 32) & 1 == 1)
+    }
+
+    /// Returns `true` if `step` belongs to the marked `component`.
+    #[inline]
+    pub(super) fn contains(&mut self, component: &Subgraph, step: Step) -> Result<bool, Halt> {
+        Ok(self.is_inside(step.to) && self.evaluator.all_hold(self.formulas, &component.filters, step)?)
     }
 
     /// Tests an acceptance condition on the marked `component`.
@@ -362,16 +393,15 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
     /// Returns `true` if `condition` has the given `value` on some step of the marked `component`.
     fn has_step(&mut self, condition: FormulaId, value: bool, component: &Subgraph) -> Result<bool, Halt> {
         let (graph, reads_step) = (self.evaluator.graph, self.formulas.reads_step(condition));
-        for state in component.states.iter().copied() {
+        for state in component.states.iter() {
             if !reads_step {
                 if self.evaluator.holds(self.formulas, condition, Step::stutter(state))? == value {
                     return Ok(true);
                 }
                 continue;
             }
-            for (step, to) in Step::all_from(graph, state).chain([(Step::stutter(state), state)]) {
-                if self.contains(component, step, to)? && self.evaluator.holds(self.formulas, condition, step)? == value
-                {
+            for step in graph.steps(state)?.chain([Step::stutter(state)]) {
+                if self.contains(component, step)? && self.evaluator.holds(self.formulas, condition, step)? == value {
                     return Ok(true);
                 }
             }

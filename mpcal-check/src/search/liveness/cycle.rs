@@ -3,14 +3,12 @@
 //! The cycle is assembled greedily from shortest paths, each to the nearest step that meets an outstanding requirement.
 //! It makes no other detours.
 
-use std::collections::VecDeque;
-
-use foldhash::HashMap;
-
+use super::behaviours::reader::Step;
 use super::components::{CycleFinder, Outcome, Subgraph};
-use super::evaluator::{Halt, Step};
+use super::evaluator::Halt;
 use super::formulas::Quantifier::{All, Any};
 use super::formulas::{FormulaId, Node};
+use super::paths::{shortest_path, Role};
 use crate::model::system::Worker;
 
 impl<W: Worker> CycleFinder<'_, W> {
@@ -20,28 +18,26 @@ impl<W: Worker> CycleFinder<'_, W> {
         if self.is_touring_traps || self.accepts_stuttering(acceptance, start)? {
             return Ok(vec![Step::stutter(start)]);
         }
-        let mut components = self.accepting_near(acceptance, start)?.components.into_iter();
-        let component = components.find(|component| component.states.binary_search(&start).is_ok());
-        let component = component.expect("the state lies on an accepting cycle");
-        self.mark(&component, true);
+        let component = self.accepting_component(acceptance, start)?;
+        self.mark(&component.states, true);
         let mut missing = Vec::new();
         for clause in &component.clauses {
             self.require(*clause, &component, &mut missing)?;
         }
-        let (graph, mut cycle, mut at) = (self.evaluator.graph, Vec::new(), start);
+        let (mut cycle, mut at) = (Vec::new(), start);
         while !missing.is_empty() {
             let wanted = self.formulas.junction(Any, &missing);
-            let path = self.path(&component, at, |own, step, _| own.evaluator.holds(own.formulas, wanted, step))?;
+            let path = self.path(&component, at, |own, step| own.evaluator.holds(own.formulas, wanted, step))?;
             for step in path {
                 self.retain_unmet(&mut missing, step)?;
-                at = step.to(graph);
+                at = step.to;
                 cycle.push(step);
             }
         }
         if at != start || cycle.is_empty() {
-            cycle.extend(self.path(&component, at, |_, _, to| Ok(to == start))?);
+            cycle.extend(self.path(&component, at, |_, step| Ok(step.to == start))?);
         }
-        self.mark(&component, false);
+        self.mark(&component.states, false);
         Ok(cycle)
     }
 
@@ -84,31 +80,19 @@ impl<W: Worker> CycleFinder<'_, W> {
     }
 
     /// Returns a shortest non-empty path from the state `from`, inside the marked `component`, whose last step
-    /// satisfies `is_goal`. The callback also receives the step's target. Such a path must exist.
+    /// satisfies `is_goal`. Such a path must exist.
     fn path(
         &mut self,
         component: &Subgraph,
         from: u32,
-        is_goal: impl Fn(&mut Self, Step, u32) -> Result<bool, Halt>,
+        is_goal: impl Fn(&mut Self, Step) -> Result<bool, Halt>,
     ) -> Result<Vec<Step>, Halt> {
-        let (graph, mut before) = (self.evaluator.graph, HashMap::<u32, Step>::default());
-        let mut queue = VecDeque::from([from]);
-        loop {
-            let at = queue.pop_front().expect("every step of a component is reachable inside it");
-            for (step, to) in [(Step::stutter(at), at)].into_iter().chain(Step::all_from(graph, at)) {
-                self.evaluator.tick(1)?;
-                if !self.contains(component, step, to)? {
-                    continue;
-                }
-                if is_goal(self, step, to)? {
-                    let steps = std::iter::successors(Some(step), |step| before.get(&step.from).copied());
-                    return Ok(steps.collect::<Vec<_>>().into_iter().rev().collect());
-                }
-                if to != from && !before.contains_key(&to) {
-                    before.insert(to, step);
-                    queue.push_back(to);
-                }
+        shortest_path(self.evaluator.graph, [from].into_iter(), |step| {
+            self.evaluator.tick(1)?;
+            if !self.contains(component, step)? {
+                return Ok(Role::Forbidden);
             }
-        }
+            Ok(if is_goal(self, step)? { Role::Goal } else { Role::Allowed })
+        })
     }
 }

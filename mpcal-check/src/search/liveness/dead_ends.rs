@@ -11,6 +11,7 @@ use super::components::{CycleFinder, Outcome, Subgraph};
 use super::evaluator::Halt;
 use super::formulas::FormulaId;
 use super::product;
+use super::state_set::StateSet;
 use crate::model::system::Worker;
 
 /// A behaviour that a constraint cuts off before it satisfies a liveness property.
@@ -38,8 +39,8 @@ pub(super) fn cut_offs<W: Worker>(
             continue;
         }
         let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| {})? else { continue };
-        let step_count = behaviour.prefix.iter().filter(|step| step.edge(cycles.evaluator.graph).is_some()).count();
-        let trap = cycles.region(behaviour.cycle[0].from).to_vec();
+        let step_count = behaviour.prefix.iter().filter(|step| !step.is_stutter()).count();
+        let trap = cycles.region(behaviour.cycle[0].from);
         let constraint = cycles.constraint_in(&trap)?;
         found.extend(constraint.map(|constraint| CutOff { property: property.clone(), constraint, step_count }));
     }
@@ -48,16 +49,16 @@ pub(super) fn cut_offs<W: Worker>(
 
 impl<W: Worker> CycleFinder<'_, W> {
     /// Returns `true` if the trap with these `states` is a dead end, and a tour of it meets `acceptance`.
-    pub(super) fn is_accepting_dead_end(&mut self, acceptance: FormulaId, states: Vec<u32>) -> Result<bool, Halt> {
+    pub(super) fn is_accepting_dead_end(&mut self, acceptance: FormulaId, states: StateSet) -> Result<bool, Halt> {
         let component = Subgraph { states, filters: Vec::new(), clauses: Vec::new() };
-        self.mark(&component, true);
+        self.mark(&component.states, true);
         let outcome = self.test(acceptance, &component)?;
-        self.mark(&component, false);
+        self.mark(&component.states, false);
         Ok(outcome == Outcome::Met && self.constraint_in(&component.states)?.is_some())
     }
 
     /// Returns the name of a constraint that drops a step from one of `states`.
-    fn constraint_in(&mut self, states: &[u32]) -> Result<Option<Arc<str>>, Halt> {
-        states.iter().find_map(|state| self.evaluator.cutting_constraint(*state).transpose()).transpose()
+    fn constraint_in(&mut self, states: &StateSet) -> Result<Option<Arc<str>>, Halt> {
+        states.iter().find_map(|state| self.evaluator.cutting_constraint(state).transpose()).transpose()
     }
 }

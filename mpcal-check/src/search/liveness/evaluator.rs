@@ -1,59 +1,42 @@
 //! Lazy evaluation of conditions on the states and edges of the graph. Each predicate is evaluated at most once for
 //! each state or edge.
 
+use std::io;
 use std::sync::Arc;
 
 use foldhash::HashMap;
 
+use super::behaviours::reader::{GraphReader, Step};
 use super::formulas::{Atom, FormulaId, Formulas, Node, Quantifier, TooComplex};
 use crate::model::system::{Failure, Worker};
-use crate::search::graph::{Edge, Graph};
 
 /// The reason why a liveness check ends without a verdict.
 #[derive(Debug)]
 pub(super) enum Halt {
     /// A limit was reached.
     Stopped,
-    /// A predicate cannot be evaluated in the state with this index, or on a step from it.
-    Failed(Failure, u32),
+    /// An evaluation has failed. A predicate's failure has the index of the state in which or from which it occurred.
+    Failed(Box<Failure>, Option<u32>),
     TooComplex,
+    /// Spilled data cannot be written or read.
+    Io(io::Error),
+}
+
+impl Halt {
+    pub(super) fn failed(failure: Failure, state: Option<u32>) -> Self {
+        Self::Failed(Box::new(failure), state)
+    }
+}
+
+impl From<io::Error> for Halt {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
 }
 
 impl From<TooComplex> for Halt {
     fn from(_: TooComplex) -> Self {
         Self::TooComplex
-    }
-}
-
-/// A step of a behaviour: an edge of the graph, or the stuttering step that every state has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Step {
-    pub(super) from: u32,
-    /// The index of the edge in the graph, or `u32::MAX` for stuttering.
-    edge: u32,
-}
-
-impl Step {
-    pub(super) fn stutter(from: u32) -> Self {
-        Self { from, edge: u32::MAX }
-    }
-
-    pub(super) fn along(from: u32, edge: u32) -> Self {
-        Self { from, edge }
-    }
-
-    /// Returns the steps along the outgoing edges of `from`, each with its target.
-    pub(super) fn all_from(graph: &Graph, from: u32) -> impl Iterator<Item = (Self, u32)> + '_ {
-        graph.edge_range(from).map(move |edge| (Self { from, edge }, graph.edge(edge).to))
-    }
-
-    /// Returns the step's edge, or `None` for stuttering.
-    pub(super) fn edge(self, graph: &Graph) -> Option<Edge> {
-        (self.edge != u32::MAX).then(|| graph.edge(self.edge))
-    }
-
-    pub(super) fn to(self, graph: &Graph) -> u32 {
-        self.edge(graph).map_or(self.from, |edge| edge.to)
     }
 }
 
@@ -66,16 +49,18 @@ pub(super) struct TruthTable(Vec<Option<Box<[u64; PAGE_WORDS]>>>);
 
 impl TruthTable {
     #[inline]
-    pub(super) fn get(&self, index: u32) -> Option<bool> {
-        let word = index as usize / 32;
+    pub(super) fn get(&self, index: impl Into<u64>) -> Option<bool> {
+        let index: u64 = index.into();
+        let word = (index / 32) as usize;
         let bits = self.0.get(word / PAGE_WORDS)?.as_ref()?[word % PAGE_WORDS] >> (index % 32 * 2);
         (bits & 2 != 0).then_some(bits & 1 != 0)
     }
 
     /// Records a value. Once an index is `true`, it stays `true`.
     #[inline]
-    pub(super) fn set(&mut self, index: u32, value: bool) {
-        let word = index as usize / 32;
+    pub(super) fn set(&mut self, index: impl Into<u64>, value: bool) {
+        let index: u64 = index.into();
+        let word = (index / 32) as usize;
         let page = grown(&mut self.0, word / PAGE_WORDS).get_or_insert_with(|| Box::new([0; PAGE_WORDS]));
         page[word % PAGE_WORDS] |= (2 | u64::from(value)) << (index % 32 * 2);
     }
@@ -106,22 +91,25 @@ const WORK_PER_CALL: u32 = 128;
 
 /// An evaluator of conditions on steps, which also keeps a liveness check within its limits.
 pub(super) struct Evaluator<'a, W> {
-    pub(super) graph: &'a Graph,
+    pub(super) graph: &'a GraphReader<'a>,
     pub(super) valuation: &'a mut Valuation,
     worker: &'a mut W,
     should_stop: &'a dyn Fn() -> bool,
     work: u32,
+    /// The index and the contents of the state that was decoded last.
+    loaded: Option<u32>,
+    row: Vec<u32>,
     next: Vec<u32>,
 }
 
 impl<'a, W: Worker> Evaluator<'a, W> {
     pub(super) fn new(
-        graph: &'a Graph,
+        graph: &'a GraphReader<'a>,
         valuation: &'a mut Valuation,
         worker: &'a mut W,
         should_stop: &'a dyn Fn() -> bool,
     ) -> Self {
-        Self { graph, valuation, worker, should_stop, work: 0, next: Vec::new() }
+        Self { graph, valuation, worker, should_stop, work: 0, loaded: None, row: Vec::new(), next: Vec::new() }
     }
 
     /// Counts `work`, and returns `Err` if a limit has been reached.
@@ -170,32 +158,45 @@ impl<'a, W: Worker> Evaluator<'a, W> {
 
     /// Returns the name of a constraint that drops a step from `state`, if there is one.
     pub(super) fn cutting_constraint(&mut self, state: u32) -> Result<Option<Arc<str>>, Halt> {
-        let name = self.worker.cutting_constraint(self.graph.row(state));
+        self.load(state)?;
+        let name = self.worker.cutting_constraint(&self.row);
         self.tick(WORK_PER_POLL).map(|()| name)
+    }
+
+    /// Decodes `state` into `row`.
+    #[inline]
+    fn load(&mut self, state: u32) -> io::Result<()> {
+        if self.loaded != Some(state) {
+            self.graph.row(state, &mut self.row)?;
+            self.loaded = Some(state);
+        }
+        Ok(())
     }
 
     #[inline]
     fn atom(&mut self, atom: Atom, step: Step) -> Result<bool, Halt> {
         let graph = self.graph;
-        let (predicate, edge) = match atom {
-            Atom::Enabled(n) => return Ok(graph.steps(step.from).iter().any(|edge| graph.fair(*edge).contains(&n))),
-            Atom::Taken(n) => return Ok(step.edge(graph).is_some_and(|edge| graph.fair(edge).contains(&n))),
-            Atom::State(predicate) => (predicate, None),
-            Atom::Step(predicate) => (predicate, step.edge(graph)),
+        let (predicate, is_edge) = match atom {
+            Atom::Enabled(n) => return Ok(graph.steps(step.from)?.any(|step| graph.fair(step).contains(&n))),
+            Atom::Taken(n) => return Ok(graph.fair(step).contains(&n)),
+            Atom::State(predicate) => (predicate, false),
+            Atom::Step(predicate) => (predicate, !step.is_stutter()),
         };
-        let (table, index) = if edge.is_some() { (1, step.edge) } else { (0, step.from) };
-        let table = &mut self.valuation.predicates.entry(predicate).or_default()[table];
-        if let Some(value) = table.get(index) {
+        let (table, index) = if is_edge { (1, graph.edge_index(step)) } else { (0, step.from.into()) };
+        if let Some(value) = self.valuation.predicates.get(&predicate).and_then(|tables| tables[table].get(index)) {
             return Ok(value);
         }
-        let state = graph.row(step.from);
-        let value = match edge {
-            Some(edge) => self.worker.holds_on_step(state, graph.successor(edge, &mut self.next), predicate),
-            None if matches!(atom, Atom::Step(_)) => self.worker.holds_on_step(state, state, predicate),
-            None => self.worker.holds(state, predicate),
+        self.load(step.from)?;
+        let value = if is_edge {
+            graph.successor(step, &mut self.next)?;
+            self.worker.holds_on_step(&self.row, &self.next, predicate)
+        } else if matches!(atom, Atom::Step(_)) {
+            self.worker.holds_on_step(&self.row, &self.row, predicate)
+        } else {
+            self.worker.holds(&self.row, predicate)
         };
-        let value = value.map_err(|failure| Halt::Failed(failure, step.from))?;
-        table.set(index, value);
+        let value = value.map_err(|failure| Halt::failed(failure, Some(step.from)))?;
+        self.valuation.predicates.entry(predicate).or_default()[table].set(index, value);
         self.tick(WORK_PER_CALL)?;
         Ok(value)
     }

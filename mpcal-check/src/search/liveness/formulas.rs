@@ -92,6 +92,7 @@ struct Traits {
 }
 
 /// A table of hash-consed formulas.
+#[derive(Clone)]
 pub(super) struct Formulas {
     nodes: Vec<(Node, Traits)>,
     ids: HashMap<Node, FormulaId>,

@@ -1,20 +1,24 @@
-//! Liveness checking alongside a search: collects the state graph, and checks it periodically and at the end.
+//! Liveness checking alongside a search: collects the behaviour graph, and checks it periodically and at the end.
 //!
 //! A counterexample among the states that are expanded so far is a counterexample of the whole system. Periodic checks
 //! therefore find violations even in a state space that is too large to finish.
 
 use std::cell::{Cell, OnceCell};
+use std::io;
 use std::sync::Arc;
 
 use mpcal_values::EvalError;
 
+use super::behaviours::reader::GraphReader;
+use super::behaviours::BehaviourGraph;
+use super::paths::path_to;
+use super::recorder::Recorder;
 use super::{CutOff, Lasso, LivenessChecker, Property};
-use crate::model::expansion::ExpansionView;
-use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{Failure, StateVector, System};
-use crate::search::graph::builder::GraphBuilder;
-use crate::search::graph::Path;
+use crate::model::system::{Failure, System};
+use crate::search::graph::{too_large, Path};
 use crate::search::limits::{Deadline, Phase, Progress, ProgressReporter};
+use crate::search::pool::WorkerPool;
+use crate::search::Spill;
 
 /// The number of states at which the first periodic check takes place.
 const FIRST_CHECK: u64 = 100_000;
@@ -31,8 +35,9 @@ pub(crate) struct LivenessMonitor<'s, S: System> {
     system: &'s S,
     worker: S::Worker,
     checker: LivenessChecker,
-    builder: GraphBuilder,
-    has_initial: bool,
+    pub(crate) graph: BehaviourGraph,
+    /// `true` once the graph has all reachable states.
+    is_finished: bool,
     /// The number of distinct states at which the next periodic check is due.
     due: u64,
     /// The violation or the failure that has been found, if any.
@@ -40,36 +45,60 @@ pub(crate) struct LivenessMonitor<'s, S: System> {
 }
 
 impl<'s, S: System> LivenessMonitor<'s, S> {
-    pub(crate) fn new(system: &'s S, properties: &[Property]) -> Result<Self, EvalError> {
+    pub(crate) fn new(system: &'s S, properties: &[Property], spill: Option<&Spill>) -> Result<Self, EvalError> {
         let (worker, checker) = (system.worker()?, LivenessChecker::new(system, properties)?);
-        let builder = GraphBuilder::new(system, checker.has_step_predicates());
-        Ok(Self { system, worker, checker, builder, has_initial: false, due: FIRST_CHECK, outcome: Ok(None) })
+        let keeps_successors = checker.formulas.has_step_predicates() && !system.has_exact_keys();
+        let graph = BehaviourGraph::new(system.width(), keeps_successors, spill);
+        Ok(Self { system, worker, checker, graph, is_finished: false, due: FIRST_CHECK, outcome: Ok(None) })
     }
 
-    /// Returns `true` if a search that starts from the initial states should pass them and its expansions to this
-    /// monitor. Otherwise the monitor explores the system itself.
-    pub(crate) fn can_record(&self) -> bool {
-        self.builder.can_record()
+    /// Returns `true` if the edges of the graph need their exact successors.
+    #[cfg(feature = "distributed")]
+    pub(crate) fn keeps_successors(&self) -> bool {
+        self.graph.storage.keeps_successors
     }
 
-    pub(crate) fn record_initial(&mut self, key: Fingerprint, state: &StateVector) {
-        self.builder.add_initial(key, state);
-        self.has_initial = true;
+    pub(crate) fn recorder(&self) -> Recorder {
+        Recorder::new(&self.graph, !self.checker.fairness.is_empty())
     }
 
-    pub(crate) fn record(&mut self, states: &[&StateVector], view: ExpansionView<'_>) {
-        // If the graph is full, the final exploration fails in the same way and reports that.
-        let _ = self.builder.record(states, view);
+    /// Returns a recorder for each of `count` threads. If there are several, they take over a part of the check. A
+    /// single thread leaves that part to the check, which can skip most states that lie on cycles.
+    pub(crate) fn recorders(&self, count: usize) -> Vec<Recorder> {
+        let test = (count > 1).then(|| self.checker.stutter_test());
+        let mut recorders: Vec<_> = (0..count).map(|_| self.recorder()).collect();
+        recorders.iter_mut().for_each(|recorder| recorder.stutter_test.clone_from(&test));
+        recorders
+    }
+
+    /// Takes the finished pages of `recorders`, and links them from time to time.
+    pub(crate) fn collect(&mut self, recorders: &mut [&mut Recorder], pool: &WorkerPool) -> io::Result<()> {
+        recorders.iter_mut().for_each(|recorder| recorder.hand_over(&mut self.graph));
+        if self.graph.is_link_due(pool) {
+            self.flush(recorders)?;
+            self.graph.link_ahead(pool)?;
+        }
+        Ok(())
+    }
+
+    /// Takes all states that `recorders` have.
+    pub(crate) fn flush(&mut self, recorders: &mut [&mut Recorder]) -> io::Result<()> {
+        recorders.iter_mut().try_for_each(|recorder| recorder.flush().map(|()| recorder.hand_over(&mut self.graph)))
+    }
+
+    /// Takes the last states of a complete search.
+    pub(crate) fn finish(&mut self, recorders: &mut [&mut Recorder]) -> io::Result<()> {
+        self.is_finished = true;
+        self.flush(recorders)
+    }
+
+    pub(crate) fn is_finished(&self) -> bool {
+        self.is_finished
     }
 
     /// Returns the number of distinct states at which the search should call [`check_partial`](Self::check_partial).
     pub(crate) fn due(&self) -> u64 {
         self.due
-    }
-
-    /// Returns the approximate memory use of the graph in bytes.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.builder.bytes()
     }
 
     pub(crate) fn has_outcome(&self) -> bool {
@@ -86,59 +115,61 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
     }
 
     /// Checks the part of the graph that the search has explored. `counts` are the statistics of the search.
-    pub(crate) fn check_partial(&mut self, counts: Progress, deadline: &Deadline, on_progress: &dyn Fn(Progress)) {
+    pub(crate) fn check_partial(
+        &mut self,
+        recorders: &mut [&mut Recorder],
+        pool: &WorkerPool,
+        counts: Progress,
+        deadline: &Deadline,
+        on_progress: &dyn Fn(Progress),
+    ) -> io::Result<()> {
         self.due = counts.distinct.max(self.due).saturating_mul(GROWTH);
-        self.check(false, counts, deadline, on_progress);
+        self.flush(recorders)?;
+        self.check(pool, counts, deadline, on_progress).map(|_| ())
     }
 
-    /// Completes the graph and checks it. Returns `false` if a limit has cut this short.
-    pub(crate) fn check_all(&mut self, counts: Progress, deadline: &Deadline, on_progress: &dyn Fn(Progress)) -> bool {
-        self.check(true, counts, deadline, on_progress)
-    }
-
-    fn check(&mut self, is_final: bool, counts: Progress, deadline: &Deadline, on_progress: &dyn Fn(Progress)) -> bool {
-        let Self { system, worker, checker, builder, has_initial, .. } = self;
+    /// Checks the graph. Returns `Ok(false)` if a limit has cut this short.
+    pub(crate) fn check(
+        &mut self,
+        pool: &WorkerPool,
+        counts: Progress,
+        deadline: &Deadline,
+        on_progress: &dyn Fn(Progress),
+    ) -> io::Result<bool> {
+        let Self { system, worker, checker, graph, is_finished, .. } = self;
+        if graph.is_too_large() {
+            self.outcome = Err((too_large(), None));
+            return Ok(true);
+        }
         let (reporter, is_stopped) = (ProgressReporter::new(on_progress, deadline), Cell::new(false));
-        let should_stop = |known: u32| {
-            let left = counts.distinct.saturating_sub(known.into());
-            reporter.tick(|elapsed| Progress { phase: Phase::Behaviours, left, elapsed, ..counts });
-            is_stopped.set(is_stopped.get() || deadline.stops(*system));
+        let violated = OnceCell::new();
+        let should_stop = || {
+            reporter.tick(|elapsed| Progress { phase: Phase::Behaviours, left: 0, elapsed, ..counts });
+            // No limit stops the construction of a counterexample.
+            is_stopped.set(violated.get().is_none() && (is_stopped.get() || deadline.stops(*system)));
             is_stopped.get()
         };
-        let has_caught_up = |known: u32| should_stop(known) || (!is_final && u64::from(known) >= counts.distinct);
-        let mut explored = Ok(true);
-        if !*has_initial {
-            explored = builder.add_all_initial(*system, worker, &should_stop);
-            *has_initial = explored == Ok(true);
-        }
-        if *has_initial {
-            explored = builder.explore(worker, &has_caught_up);
-        }
-        checker.finds_cut_offs = is_final && system.finds_cut_offs();
-        let violated = OnceCell::new();
         let on_violation = |property: &Arc<str>| {
             violated.get_or_init(|| property.clone());
             deadline.watch.set();
         };
-        // No limit stops the construction of a counterexample.
-        let should_stop = || violated.get().is_none() && should_stop(u32::MAX);
-        let outcome = match explored {
-            // Before the end, a failure is left to the search, which also finds its trace.
-            Err(failure) if is_final => Err((failure, None)),
-            _ if is_stopped.get() => Ok(None),
-            _ => checker.check(builder.graph(), worker, &should_stop, &on_violation),
-        };
+        if !graph.link_all(*is_finished, pool, &should_stop)? {
+            return Ok(false);
+        }
+        checker.finds_cut_offs = *is_finished && system.finds_cut_offs();
+        let graph = GraphReader::new(graph, *is_finished);
+        let outcome = checker.check(&graph, worker, &should_stop, &on_violation)?;
         if outcome.is_err() && deadline.is_abandoned(*system) {
             let without_states = |property| Lasso { property, first: Vec::new(), steps: Vec::new(), back_to: None };
             self.outcome = Ok(violated.into_inner().map(without_states));
-            return false;
+            return Ok(false);
         }
         if outcome.is_err() {
             deadline.watch.set();
         }
-        let mut path_to = |state| builder.graph().path_to(worker, state).ok();
+        let mut path_to = |state| path_to(&graph, worker, state).ok();
         self.outcome = outcome.map_err(|(failure, state)| (failure, state.and_then(&mut path_to)));
         // The search for dead ends starts after the verdict, so a limit that ends it leaves the check complete.
-        !is_stopped.get() || checker.cut_offs.is_some()
+        Ok(!is_stopped.get() || checker.cut_offs.is_some())
     }
 }

@@ -10,10 +10,13 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
+use super::behaviours::reader::{Step, STUTTER};
 use super::components::CycleFinder;
-use super::evaluator::{Halt, Step, TruthTable};
+use super::evaluator::{Halt, TruthTable};
 use super::formulas::FormulaId;
+use super::paths::{steps_to, NO_PARENT};
 use crate::model::system::Worker;
+use crate::store::spill_vec::SpillVec;
 
 /// The maximum number of states of an automaton.
 const MAX_OBLIGATIONS: usize = 1 << 16;
@@ -51,14 +54,9 @@ enum Decision {
     Leaf(Arc<[u32]>),
 }
 
-/// A state of the product, and the step by which the search first reached it from the entry `parent`.
-#[derive(Clone, Copy)]
-struct Entry {
-    state: u32,
-    obligation: u32,
-    parent: u32,
-    step: Step,
-}
+/// A state of the product: a state of the graph, the index of the entry from which the search first reached it, the
+/// [edge](Step::edge) from there, and an obligation.
+type Entry = [u32; 4];
 
 struct ProductSearch<'f, 'a, W> {
     cycles: &'f mut CycleFinder<'a, W>,
@@ -67,7 +65,11 @@ struct ProductSearch<'f, 'a, W> {
     indices: HashMap<FormulaId, Option<u32>>,
     decisions: Vec<Decision>,
     /// The states of the product in the order of their discovery.
-    entries: Vec<Entry>,
+    entries: SpillVec<4>,
+    /// The number of entries that the breadth-first order has passed.
+    passed: u32,
+    /// The unexpanded entries that are [urgent](Self::is_urgent).
+    urgent: SpillVec<1>,
     max_size: usize,
     on_found: &'f dyn Fn(),
 }
@@ -81,36 +83,57 @@ pub(super) fn satisfying<W: Worker>(
     on_found: &dyn Fn(),
 ) -> Result<Option<Behaviour>, Halt> {
     let (graph, max_size) = (cycles.evaluator.graph, cycles.formulas.size() + MAX_GROWTH);
-    let (obligations, decisions, entries) = Default::default();
+    let (obligations, indices, decisions, passed) = Default::default();
+    let (entries, urgent) = (SpillVec::new(graph.scratch()), SpillVec::new(graph.scratch()));
     let mut search =
-        ProductSearch { cycles, obligations, indices: HashMap::default(), decisions, entries, max_size, on_found };
+        ProductSearch { cycles, obligations, indices, decisions, entries, passed, urgent, max_size, on_found };
     let Some(obligation) = search.obligation(formula)? else { return Ok(None) };
-    for state in 0..graph.initial() {
-        if let Some(found) = search.discover(Entry { state, obligation, parent: NONE, step: Step::stutter(state) })? {
+    for state in graph.initial().iter() {
+        if let Some(found) = search.discover([state, NO_PARENT, STUTTER, obligation])? {
             return Ok(Some(found));
         }
     }
-    let mut parent = 0;
-    while let Some(Entry { state, obligation, .. }) = search.entries.get(parent as usize).copied() {
+    while let Some((parent, [state, .., obligation])) = search.next_entry()? {
         let mut known = None;
-        for (step, state) in Step::all_from(graph, state) {
+        for step in graph.steps(state)?.filter(|step| graph.is_expanded(step.to)) {
             let (targets, reads_step) = match known.take() {
                 Some(targets) => (targets, false),
                 None => search.targets(obligation, step)?,
             };
             for obligation in targets.iter().copied() {
-                if let Some(found) = search.discover(Entry { state, obligation, parent, step })? {
+                if let Some(found) = search.discover([step.to, parent, step.edge, obligation])? {
                     return Ok(Some(found));
                 }
             }
             known = (!reads_step).then_some(targets);
         }
-        parent += 1;
     }
     Ok(None)
 }
 
 impl<W: Worker> ProductSearch<'_, '_, W> {
+    /// Returns `true` if `entry` is expanded depth-first. A path to a [dead end](super::dead_ends) need not be short, and
+    /// dead ends lie in the last levels of the graph.
+    #[inline]
+    fn is_urgent(&self, [.., obligation]: Entry) -> bool {
+        self.cycles.is_touring_traps && self.obligations[obligation as usize].acceptance.is_some()
+    }
+
+    /// Returns the entry to expand next, with its index.
+    #[inline]
+    fn next_entry(&mut self) -> Result<Option<(u32, Entry)>, Halt> {
+        if let Some([index]) = self.urgent.pop()? {
+            return Ok(self.entries.get(index as usize)?.map(|entry| (index, entry)));
+        }
+        while let Some(entry) = self.entries.get(self.passed as usize)? {
+            self.passed += 1;
+            if !self.is_urgent(entry) {
+                return Ok(Some((self.passed - 1, entry)));
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the index of the obligation for `formula`, or `None` if no fair behaviour can satisfy it.
     fn obligation(&mut self, formula: FormulaId) -> Result<Option<u32>, Halt> {
         if let Some(known) = self.indices.get(&formula) {
@@ -141,19 +164,18 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
     fn discover(&mut self, entry: Entry) -> Result<Option<Behaviour>, Halt> {
         let mut parent = self.entries.len();
         self.push(entry)?;
-        while let Some(Entry { state, obligation, .. }) = self.entries.get(parent).copied() {
+        while let Some([state, .., obligation]) = self.entries.get(parent)? {
             if let Some([necessary, exact]) = self.obligations[obligation as usize].acceptance {
                 if self.cycles.is_on_cycle(necessary, state)? && self.cycles.is_on_cycle(exact, state)? {
                     (self.on_found)();
                     return Ok(Some(Behaviour {
-                        prefix: self.prefix(parent),
+                        prefix: steps_to(self.cycles.evaluator.graph, &mut self.entries, parent as u32)?,
                         cycle: self.cycles.cycle(exact, state)?,
                     }));
                 }
             }
-            let step = Step::stutter(state);
-            for obligation in self.targets(obligation, step)?.0.iter().copied() {
-                self.push(Entry { state, obligation, parent: parent as u32, step })?;
+            for obligation in self.targets(obligation, Step::stutter(state))?.0.iter().copied() {
+                self.push([state, parent as u32, STUTTER, obligation])?;
             }
             parent += 1;
         }
@@ -161,24 +183,19 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
     }
 
     #[inline]
-    fn push(&mut self, entry: Entry) -> Result<(), Halt> {
-        let visited = &mut self.obligations[entry.obligation as usize].visited;
-        if visited.get(entry.state).is_none() && self.cycles.evaluator.graph.is_expanded(entry.state) {
-            visited.set(entry.state, true);
-            if self.entries.len() == NONE as usize {
+    fn push(&mut self, entry @ [state, .., obligation]: Entry) -> Result<(), Halt> {
+        let visited = &mut self.obligations[obligation as usize].visited;
+        if visited.get(state).is_none() && self.cycles.evaluator.graph.is_expanded(state) {
+            visited.set(state, true);
+            if self.entries.len() == NO_PARENT as usize {
                 return Err(Halt::TooComplex);
             }
-            self.entries.push(entry);
+            if self.is_urgent(entry) {
+                self.urgent.push([self.entries.len() as u32])?;
+            }
+            self.entries.push(entry)?;
         }
         self.cycles.evaluator.tick(1)
-    }
-
-    /// Returns the steps from an initial state to the entry with index `last`.
-    fn prefix(&self, last: usize) -> Vec<Step> {
-        let entries = std::iter::successors(self.entries.get(last), |entry| self.entries.get(entry.parent as usize));
-        let mut steps: Vec<_> = entries.filter(|entry| entry.parent != NONE).map(|entry| entry.step).collect();
-        steps.reverse();
-        steps
     }
 
     /// Returns the obligations that can follow `obligation` after `step`. The flag is `false` if they are the same for

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use fastrand::Rng;
 
-use super::{Formula, LivenessChecker, Property};
+use super::behaviours::reader::GraphReader;
+use super::{behaviours_of, Formula, LivenessChecker, Property};
 use crate::search::test_system::{trace, TestSystem, STEP};
 use crate::{check, Error, Graph, Limits, Report, SearchOptions, Strategy, Verdict};
 
@@ -106,14 +107,16 @@ fn verdicts_agree_with_an_enumeration_of_lassos() {
         let (system, formula) = (random_system(rng), random_formula(rng, 1 + seed as u32 % 4));
         let graph = Graph::of(&system).unwrap();
         let mut checker = LivenessChecker::new(&system, &[property(formula.clone())]).unwrap();
-        let Some(found) = checker.search(&graph, &mut system.clone(), &|| false, &|_| {}, &mut 0).unwrap() else {
+        let behaviours = behaviours_of(&system, &graph).unwrap();
+        let reader = GraphReader::new(&behaviours, true);
+        let Some(found) = checker.search(&reader, &mut system.clone(), &|| false, &|_| {}, &mut 0).unwrap() else {
             let is_refuted = |first| has_short_refutation(&system, &formula, &mut Vec::new(), first);
             assert!(!(0..system.initial_count).any(is_refuted), "seed {seed}: a violation is missed");
             continue;
         };
         let (start, number) = (found.prefix.len(), |state| graph.row(state)[0]);
         let steps = found.prefix.iter().chain(&found.cycle);
-        let steps: Vec<_> = steps.map(|step| (number(step.from), number(step.to(&graph)))).collect();
+        let steps: Vec<_> = steps.map(|step| (number(step.from), number(step.to))).collect();
         let sources = steps.iter().skip(1).chain([&steps[start]]);
         let is_linked = steps.iter().zip(sources).all(|((_, to), (from, _))| to == from);
         assert!(is_linked && steps[0].0 < system.initial_count, "seed {seed}: {steps:?}");
@@ -205,7 +208,7 @@ fn an_evaluation_error_comes_with_a_trace() {
     assert_eq!(trace(&report), [0, 1, 2, 3]);
 }
 
-/// The graph is recorded by one or several threads, or explored by the liveness checker after a depth-first search.
+/// The graph is recorded by one or several threads, or by a second search after a depth-first search.
 #[test]
 fn every_way_to_build_the_graph_gives_the_same_verdict() {
     const COUNT: u32 = 1000;
