@@ -7,6 +7,7 @@ mod checkers;
 mod etcd_trace;
 mod examples;
 mod junit;
+mod liveness;
 mod model;
 mod mutate;
 mod mutations;
@@ -33,6 +34,8 @@ pub(super) enum Step {
     Mutations,
     Speed,
     Large,
+    Liveness,
+    LivenessMemory,
     EtcdTrace,
     OwnModels,
 }
@@ -41,11 +44,14 @@ impl Step {
     /// Returns the names of the inputs that the step needs.
     fn needs(self) -> &'static [&'static str] {
         match self {
-            Self::Examples | Self::Mutations | Self::Large => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY],
+            Self::Examples | Self::Mutations | Self::Large | Self::Liveness => {
+                &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY]
+            }
             Self::TlcTests => &[TLAPLUS, LIBRARY, OVERRIDES, COMMUNITY],
             Self::Speed => &[EXAMPLES, LIBRARY, OVERRIDES, COMMUNITY, TLA_MC],
             Self::EtcdTrace => &[RAFT, LIBRARY, OVERRIDES, COMMUNITY],
             Self::OwnModels => &[PGO],
+            Self::LivenessMemory => &[],
         }
     }
 }
@@ -62,6 +68,8 @@ pub(super) fn run(steps: &[Step], options: &Options, checkouts: &Path, job_count
             Step::Mutations => mutations::run(&session),
             Step::Speed => speed::run(&session),
             Step::Large => speed::run_large(&session),
+            Step::Liveness => liveness::run(&session),
+            Step::LivenessMemory => liveness::run_memory(&session),
             Step::EtcdTrace => etcd_trace::run(&session),
             Step::OwnModels => own_models::run(&session),
         }?;

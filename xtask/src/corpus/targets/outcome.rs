@@ -56,6 +56,8 @@ pub(super) struct Outcome {
     pub(super) generated: Option<u64>,
     pub(super) distinct: Option<u64>,
     pub(super) depth: Option<u64>,
+    /// `true` if TLC has announced a liveness check.
+    pub(super) has_liveness: bool,
     /// The start of the first error message.
     pub(super) error: String,
     /// `true` if the result comes from an earlier invocation.
@@ -67,7 +69,7 @@ impl Outcome {
     /// Reads the last counts and the first error from a checker's output.
     pub(super) fn parse(output: &str) -> Self {
         let number = |word: &str| word.trim_end_matches('.').replace(',', "").parse::<u64>().ok();
-        let mut outcome = Self::default();
+        let mut outcome = Self { has_liveness: output.contains("Implied-temporal checking"), ..Self::default() };
         for line in output.lines() {
             let words: Vec<_> = line.split(' ').take(10).collect();
             match words[..] {

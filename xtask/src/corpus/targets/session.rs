@@ -23,7 +23,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "STRING")]
     pub(super) skip: Vec<String>,
     /// The time limit for each checker on each model [default: 30 for tlc-tests and mutations, 7200 for large and
-    /// etcd-trace, otherwise 600]
+    /// etcd-trace, 3600 for liveness-memory, otherwise 600]
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     time_limit: Option<u64>,
     /// Run this mpcal-build instead of building one
@@ -44,6 +44,12 @@ pub(crate) struct Options {
     /// The number of mutants to compare
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) mutants: u16,
+    /// The least number of states in each graph of liveness-memory
+    #[arg(long, value_name = "N", default_value_t = 50_000_000, value_parser = clap::value_parser!(u64).range(..1 << 32))]
+    pub(super) states: u64,
+    /// The memory budget that liveness-memory gives to the checker
+    #[arg(long, value_name = "SIZE", default_value = "1400MB")]
+    pub(super) memory: String,
 }
 
 /// A row of the table of targets.

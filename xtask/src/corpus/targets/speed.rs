@@ -9,7 +9,7 @@ use super::session::{print_list, Row, Session};
 use crate::compare_tlc::median;
 
 /// The time that TLC must take on a model for the model to count.
-const MIN_TLC_SECONDS: f64 = 5.0;
+pub(super) const MIN_TLC_SECONDS: f64 = 5.0;
 const LARGE_MODEL: &str = "KeyValueStore/MCKVSSafetyMedium";
 
 /// Returns TLC's time divided by ours. A run that timed out or has another result than TLC counts as 0.
