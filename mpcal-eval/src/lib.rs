@@ -47,3 +47,4 @@ pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
 pub use self::probe::{ProbeKind, Probes, Unreached};
 pub use self::program::{Check, Checks, Evaluator, Program, SetupError, Successor};
+pub use self::value::ValueCodec;

@@ -1,6 +1,7 @@
 //! [`Program`], a compiled specification, which all threads of a check share.
 
 mod digests;
+mod distribution;
 mod evaluator;
 mod splitting;
 

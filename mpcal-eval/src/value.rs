@@ -12,11 +12,13 @@ mod order;
 mod shared;
 mod store;
 mod text;
+mod transfer;
 
 pub(crate) use self::exchange::Exchange;
 pub(crate) use self::names::Names;
 pub(crate) use self::shared::{SharedStore, SharedValues, Unstorable};
 pub(crate) use self::store::{Store, Symbolic};
+pub use self::transfer::ValueCodec;
 
 /// A value in a [`Store`]: a three-bit tag and a payload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -48,6 +48,16 @@ fn pair(first: u128, second: u128) -> u128 {
     mix(mix(first).wrapping_add(second))
 }
 
+/// Returns a number that identifies a Boolean, a string or a model value.
+fn of_scalar(store: &Store, value: ValueId) -> u128 {
+    if value.kind() == Kind::Boolean || !store.names.are_portable() {
+        return u128::from(value.0) << 8;
+    }
+    let text = store.name(value).as_bytes();
+    let word = |bytes: &[u8]| bytes.iter().fold(0, |word, byte| word << 8 | u128::from(*byte));
+    text.chunks(16).map(word).fold(pair(value.kind() as u128, text.len() as u128), pair)
+}
+
 impl Permutations {
     pub(super) fn identity() -> Self {
         Self { moved: Vec::new(), images: vec![Vec::new()] }
@@ -137,10 +147,10 @@ impl Digests {
                 (Some(at), _) => {
                     sums.iter_mut()
                         .zip(&group.images)
-                        .for_each(|(sum, image)| *sum = u128::from(group.moved[image[at] as usize].0) << 8);
+                        .for_each(|(sum, image)| *sum = of_scalar(store, group.moved[image[at] as usize]));
                 }
                 (None, Some(number)) => sums.fill((number as u128) << 8 | 16),
-                (None, None) => sums.fill(u128::from(value.0) << 8),
+                (None, None) => sums.fill(of_scalar(store, value)),
             },
         }
         let row = self.hashes.len();
@@ -211,6 +221,12 @@ impl Digests {
             exchange(&mut self.scratch, &self.hashes, self.loaded[slot as usize].1 as usize, new);
         }
         mix(self.scratch.iter().copied().min().unwrap_or_default())
+    }
+
+    /// Returns the digest of the current state.
+    pub(super) fn of_state(&mut self, group: &Permutations, m: &Machine) -> u128 {
+        self.load(group, m);
+        self.of_changes(group, m, std::iter::empty())
     }
 
     /// Returns the digest of the values of `view` on one side of the step.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use mpcal_values::Value;
 
-use super::digests::Digests;
+use super::digests::{Digests, Permutations};
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
@@ -31,6 +31,8 @@ pub struct Evaluator {
     digests: Digests,
     /// `true` if `digests` has the hashes of the current state.
     has_digests: bool,
+    /// The hashes from which random choices are seeded in a portable program. They ignore `SYMMETRY` and `VIEW`.
+    seeds: Digests,
 }
 
 /// A successor of the current state.
@@ -112,7 +114,16 @@ impl Evaluator {
         let machine = program.prototype.clone();
         let growth = machine.run.options.memory.map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
         let (max_bytes, found, digests) = (machine.store.bytes() + growth, Successors::default(), Digests::default());
-        Self { program, machine, max_bytes, loaded: Vec::new(), found, digests, has_digests: false }
+        Self {
+            program,
+            machine,
+            max_bytes,
+            loaded: Vec::new(),
+            found,
+            digests,
+            has_digests: false,
+            seeds: Digests::default(),
+        }
     }
 
     /// Sets the value of `TLCGet("level")` for the current state. An initial state has the level 1.
@@ -195,7 +206,11 @@ impl Evaluator {
         m.state.label = 0;
         if self.program.is_impure && !m.run.options.is_simulation {
             // Random choices depend only on the state, so that a counterexample can be reconstructed.
-            m.random.seed(foldhash::quality::FixedState::with_seed(m.run.options.seed).hash_one(&self.loaded));
+            let seed = match m.store.names.are_portable() {
+                true => self.seeds.of_state(&Permutations::identity(), m) as u64 ^ m.run.options.seed,
+                false => foldhash::quality::FixedState::with_seed(m.run.options.seed).hash_one(&self.loaded),
+            };
+            m.random.seed(seed);
         }
     }
 

@@ -20,6 +20,8 @@ pub(crate) struct Names {
     /// this holds for all names.
     ordered_count: u32,
     has_typed_model_values: AtomicBool,
+    /// `true` if hashes must use the text of a name, because other processes may give it another index.
+    are_portable: AtomicBool,
 }
 
 /// Returns the type of a model value with this name: the `T` in `T_name`.
@@ -37,6 +39,7 @@ impl Names {
             indices: RwLock::default(),
             ordered_count: u32::MAX,
             has_typed_model_values: AtomicBool::new(false),
+            are_portable: AtomicBool::new(false),
         };
         let mut names: Vec<_> = names.iter().collect();
         if dialect == Dialect::Rust {
@@ -66,6 +69,15 @@ impl Names {
     #[inline]
     pub(crate) fn has_typed_model_values(&self) -> bool {
         self.has_typed_model_values.load(atomic::Ordering::Relaxed)
+    }
+
+    pub(crate) fn make_portable(&self) {
+        self.are_portable.store(true, atomic::Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub(crate) fn are_portable(&self) -> bool {
+        self.are_portable.load(atomic::Ordering::Relaxed)
     }
 
     pub(crate) fn text(&self, index: u32) -> &Arc<str> {

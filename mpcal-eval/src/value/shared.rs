@@ -51,6 +51,12 @@ impl SharedStore {
         self.bytes.load(Ordering::Relaxed)
     }
 
+    /// Returns the shape and the items of the node `id`.
+    pub(super) fn node(&self, id: ValueId) -> (ValueId, Vec<ValueId>) {
+        let heap = self.heap.lock();
+        (heap.shape(id), heap.items(id).to_vec())
+    }
+
     /// Returns every node as its id, shape, length and items, oldest first.
     pub(crate) fn save(&self) -> Vec<u32> {
         let (heap, mut words) = (self.heap.lock(), Vec::new());
