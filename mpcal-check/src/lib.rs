@@ -21,9 +21,10 @@
 //!
 //! * [`check`]: runs a search, then checks liveness properties, and returns a [`Report`].
 //! * [`breadth_first`]: an exhaustive search that finds a shortest counterexample.
+//! * `distributed` (feature `distributed`): breadth-first search on several processes.
 //! * [`depth_first`] and [`random_walks`]: partial searches for state spaces that are too large to exhaust.
 //! * [`InteractiveStepper`]: lets the user choose each step.
-//! * [`liveness`]: checks temporal properties on the state [`Graph`].
+//! * [`liveness`]: temporal properties, and their check on a state [`Graph`] in memory.
 //!
 //! # Checking an implementation
 //!
@@ -107,6 +108,8 @@
 
 mod collections;
 mod compat;
+#[cfg(feature = "distributed")]
+pub mod distributed;
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 mod engine;
 #[cfg(feature = "runtime")]

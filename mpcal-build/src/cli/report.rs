@@ -2,6 +2,7 @@
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::json;
 
@@ -99,9 +100,18 @@ pub(super) fn apply_deny(config: &Config, mut diagnostics: Vec<Diagnostic>) -> V
     diagnostics
 }
 
+/// `true` if another process prints the same diagnostics and notes to the same standard error.
+static IS_MUTED: AtomicBool = AtomicBool::new(false);
+
+/// Stops [`show`] and [`note`] from printing.
+#[cfg(feature = "distributed")]
+pub(super) fn mute_diagnostics() {
+    IS_MUTED.store(true, Ordering::Relaxed);
+}
+
 /// Prints compiler diagnostics to standard error. Uses colour on a terminal, unless `NO_COLOR` is set.
 pub(super) fn show(sources: &Sources, diagnostics: &[Diagnostic], format: MessageFormat) {
-    if diagnostics.is_empty() {
+    if diagnostics.is_empty() || IS_MUTED.load(Ordering::Relaxed) {
         return;
     }
     match format {
@@ -137,6 +147,9 @@ pub(super) fn as_json(sources: &Sources, d: &Diagnostic) -> serde_json::Value {
 
 /// Prints a remark that is neither an error nor a result to standard error.
 pub(super) fn note(format: MessageFormat, notice: &str) {
+    if IS_MUTED.load(Ordering::Relaxed) {
+        return;
+    }
     // A closed standard error must not stop a search.
     let _ = match format {
         MessageFormat::Human => writeln!(std::io::stderr(), "note: {notice}"),

@@ -3,18 +3,26 @@
 //! This file has the flags, and turns them into search options. `search` runs either engine, and `output` prints the
 //! verdict and writes the requested files.
 
+#[cfg(feature = "distributed")]
+mod cluster;
 mod diagnosis;
 mod findings;
 mod output;
 mod progress;
 mod search;
+#[cfg(not(feature = "distributed"))]
+mod single;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use mpcal_check::{Checkpoint, Interpreted, Limits, SearchOptions, Strategy, Walks};
+use mpcal_check::{Checkpoint, Interpreted, Limits, SearchOptions, Spill, Strategy, Walks};
 
+#[cfg(feature = "distributed")]
+use self::cluster::ClusterFlags;
+#[cfg(not(feature = "distributed"))]
+use self::single::ClusterFlags;
 use super::compiled::{self, Linked};
 use super::route::{self, Engine};
 use super::{limits, page, report, Exit, MessageFormat};
@@ -64,6 +72,9 @@ Examples:
   # Save a counterexample for a trace viewer, and as a regression test
   mpcal-build verify --itf trace.itf.json --test tests/found.rs lock.tla
 
+  # Run the second process of a search on the machines in hosts.txt
+  mpcal-build verify --hosts hosts.txt --process 1 lock.tla
+
   # Start a long search, stop it with Ctrl-C, and resume it later
   mpcal-build verify --checkpoint lock.states lock.tla
   mpcal-build verify --checkpoint lock.states --resume lock.tla")]
@@ -105,7 +116,7 @@ pub(super) struct Verify {
     /// Limit the memory for states to this size, such as `4GB`, and spill the rest to disk.
     ///
     /// Defaults to half of the available memory. The temporary files go in the current directory, or next to the
-    /// `--checkpoint` file. Values and the state graph for liveness checking cannot be spilled.
+    /// `--checkpoint` file. The graph for liveness checking spills too, but values do not.
     #[arg(long, value_name = "SIZE", conflicts_with_all = ["simulate", "depth_first"])]
     memory: Option<ByteSize>,
     /// Search depth-first, up to this many steps.
@@ -162,6 +173,8 @@ pub(super) struct Verify {
     /// The random seed for `--simulate` and for operators such as `RandomElement`. The same seed gives the same run.
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
+    #[command(flatten)]
+    cluster: ClusterFlags,
 }
 
 impl Verify {
@@ -210,9 +223,10 @@ impl Verify {
     /// Runs the search, prints its report and writes the requested files. The steps are executed by `linked` if it is
     /// given, and by the interpreter otherwise.
     fn verify(&self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
-        if let Err(exit) =
-            self.check_checkpoint(format).and_then(|()| page::check_destination(self.html.as_deref(), format))
-        {
+        let html = self.html.as_deref().filter(|_| !self.cluster.is_secondary());
+        let prepared = self.cluster.prepare(self.checkpoint.as_deref().filter(|_| self.resume), format);
+        let prepared = prepared.and_then(|()| self.check_checkpoint(format));
+        if let Err(exit) = prepared.and_then(|()| page::check_destination(html, format)) {
             return exit;
         }
         if let Err(error) = limits::handle_interrupts() {
@@ -266,17 +280,20 @@ impl Verify {
 
     /// Returns the search options that the flags select. `check_deadlock` is the setting in the configuration.
     fn search_options(&self, check_deadlock: Option<bool>) -> SearchOptions {
-        let processors = || std::thread::available_parallelism().map_or(1, usize::from);
+        let share_count = self.cluster.local_count();
+        let processors = || std::thread::available_parallelism().map_or(1, usize::from) / usize::from(share_count);
         let walks = Walks { seed: self.seed, depth: self.depth, count: self.walks };
+        let divisor = if self.memory.is_some() { 1 } else { u64::from(share_count) };
+        let divide = |spill: Spill| Spill { memory: spill.memory / divisor, ..spill };
         SearchOptions {
-            threads: self.threads.unwrap_or_else(processors),
+            threads: self.threads.unwrap_or_else(|| processors().max(1)),
             limits: Limits {
                 states: self.max_states.unwrap_or(u64::MAX),
                 time: self.max_time.map(limits::time_left),
                 deadlock: check_deadlock != Some(false) && !self.allow_deadlock,
                 interrupt: Some(&limits::INTERRUPTED),
             },
-            spill: limits::spill(self.memory.map(|memory| memory.as_u64()), self.spill_directory()),
+            spill: limits::spill(self.memory.map(|memory| memory.as_u64()), self.spill_directory()).map(divide),
             dump: self.dump.clone(),
             keep: self.checkpoint.clone().map(|file| Checkpoint { file, resume: self.resume }),
             way: match self.depth_first {

@@ -11,6 +11,8 @@
 mod canonicalizer;
 mod checkpoint;
 mod diagnosis;
+#[cfg(feature = "distributed")]
+mod distribution;
 mod engine;
 #[cfg(feature = "runtime")]
 mod observer;

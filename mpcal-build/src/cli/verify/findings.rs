@@ -20,6 +20,8 @@ pub(super) struct Findings {
     pub(super) not_checked: Vec<String>,
     /// The remark that tells the user if the run had no invariant or property to check.
     pub(super) remark: Option<&'static str>,
+    /// The statistics of the processes, if the search was distributed.
+    pub(super) cluster: Option<serde_json::Value>,
     pub(super) warnings: Vec<Diagnostic>,
     /// The compiler's warnings that cast doubt on the verdict. They were printed before the search.
     pub(super) shown_warnings: Vec<Diagnostic>,
@@ -47,6 +49,7 @@ impl Findings {
             checked,
             not_checked,
             remark,
+            cluster: None,
             warnings: Vec::new(),
             shown_warnings: Vec::new(),
             is_plain: false,
@@ -98,6 +101,9 @@ impl Findings {
         let mut json = as_json(&self.report, &self.not_checked);
         json["explanation"] = self.explanation.as_ref().map(diagnosis::explanation_json).into();
         json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
+        if let Some(cluster) = &self.cluster {
+            json["cluster"] = cluster.clone();
+        }
         json["warnings"] =
             self.shown_warnings.iter().chain(&self.warnings).map(|d| report::as_json(sources, d)).collect();
         json

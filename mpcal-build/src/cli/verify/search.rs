@@ -3,7 +3,10 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use mpcal_check::{Error, Failure, Progress, SetupError, Specification, SpecificationOptions, Verdict, ViolationWatch};
+use mpcal_check::{
+    Error, Failure, Interpreted, Progress, Report, SearchOptions, SetupError, Specification, SpecificationOptions,
+    Verdict, ViolationWatch,
+};
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
@@ -24,6 +27,13 @@ const OVERTIME: Duration = Duration::from_millis(900);
 /// The end of the message with which both engines report a false assumption.
 const FALSE_ASSUMPTION: &str = "this assumption is false";
 
+/// The system of either engine.
+#[derive(Clone, Copy)]
+enum Checked<'s> {
+    Archetypes(&'s Interpreted),
+    Plain(&'s Specification),
+}
+
 /// A run of `verify`, which may try both engines.
 pub(super) struct Run<'r> {
     flags: &'r Verify,
@@ -43,7 +53,7 @@ impl<'r> Run<'r> {
         let watch = ViolationWatch::default();
         // Files that the search writes must be completed, however long that takes.
         let writes_files = flags.checkpoint.is_some() || flags.dump.is_some();
-        if let Some(limit) = flags.max_time.filter(|_| !writes_files) {
+        if let Some(limit) = flags.max_time.filter(|_| !writes_files && !flags.cluster.is_secondary()) {
             let (counts, watch) = (counts.clone(), watch.clone());
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
@@ -80,14 +90,12 @@ impl<'r> Run<'r> {
             };
         let system = system.find_vacuity();
         let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
-        let found = system.check(&search, &|progress| self.on_progress(progress));
-        progress::end();
-        let found = match found {
+        let (found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
             Ok(found) => found,
-            Err(error) => return Ok(self.search_error(&error)),
+            Err(exit) => return Ok(exit),
         };
         self.finish();
-        let mut findings = Findings::new(found, &system.property_names(), system.properties());
+        let mut findings = Findings { cluster, ..Findings::new(found, &system.property_names(), system.properties()) };
         (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
         let skipped = system.skipped_assumptions().iter();
         findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
@@ -113,7 +121,7 @@ impl<'r> Run<'r> {
         let mut options = SpecificationOptions::default();
         options.seed = flags.seed;
         options.limits = search.limits;
-        options.memory = limits::value_budget();
+        options.memory = limits::value_budget().map(|bytes| bytes / u64::from(flags.cluster.local_count()));
         options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands).describing(&search, false)));
         options.alias = flags.shows_alias();
         options.is_simulation = flags.simulate;
@@ -139,11 +147,11 @@ impl<'r> Run<'r> {
             report::note(self.format, &risk);
         }
         search.limits.time = flags.max_time.map(limits::time_left);
-        let found = system.check(&search, &|progress| self.on_progress(progress));
-        progress::end();
-        let mut findings = match found {
-            Ok(found) => Findings::new(found, &system.property_names(), system.properties()),
-            Err(error) => return self.search_error(&error),
+        let mut findings = match self.search(Checked::Plain(&system), &search) {
+            Ok((found, cluster)) => {
+                Findings { cluster, ..Findings::new(found, &system.property_names(), system.properties()) }
+            }
+            Err(exit) => return exit,
         };
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
@@ -168,6 +176,31 @@ impl<'r> Run<'r> {
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         deliver(&findings, &search)
+    }
+
+    /// Runs the search, on several processes if the flags ask for that. Returns its report and the JSON statistics of its
+    /// cluster, or else the exit status of a process that has no report.
+    fn search(
+        &self,
+        system: Checked<'_>,
+        options: &SearchOptions,
+    ) -> Result<(Report, Option<serde_json::Value>), Exit> {
+        let on_progress = |progress| self.on_progress(progress);
+        #[cfg(feature = "distributed")]
+        if self.flags.cluster.is_distributed() {
+            let check = |cluster: &_| match system {
+                Checked::Archetypes(system) => system.check_distributed(cluster, options, &on_progress),
+                Checked::Plain(system) => system.check_distributed(cluster, options, &on_progress),
+            };
+            let found = self.flags.cluster.search(check, |error| self.search_error(error), self.format);
+            return found.map(|(report, statistics)| (report, Some(statistics))).inspect_err(|_| self.finish());
+        }
+        let found = match system {
+            Checked::Archetypes(system) => system.check(options, &on_progress),
+            Checked::Plain(system) => system.check(options, &on_progress),
+        };
+        progress::end();
+        found.map(|report| (report, None)).map_err(|error| self.search_error(&error))
     }
 
     fn on_progress(&self, progress: Progress) {

@@ -3,15 +3,20 @@
 //! Symmetry reduction applies every permutation of model values to a state, and picks the lexicographically smallest
 //! state vector as the canonical representative. If there is a view, it is evaluated on that representative, and states
 //! with equal views get the same fingerprint.
+//!
+//! Ids differ between processes. In a distributed search, the representative is therefore the state with the smallest
+//! fingerprint, and fingerprints are computed from values.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::HashMap;
 use mpcal_compiler::eval::{Predicate, Process, Program, StateView};
 use mpcal_values::{Address, Value};
 
 use super::ModelContext;
+use crate::model::component_hashes::ComponentHashes;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::StateVector;
 
@@ -23,6 +28,8 @@ pub(super) struct Canonicalizer {
     /// The permutations of model values that symmetry reduction applies to a state to find its equivalent states. These
     /// are all elements of the symmetry group except the identity.
     permutations: Vec<Permutation>,
+    /// `true` if fingerprints must be the same in every process.
+    pub(super) is_portable: AtomicBool,
 }
 
 /// One element of the symmetry group: a permutation of TLC model values, such as swapping `s1` and `s2`. Process ids
@@ -33,9 +40,10 @@ struct Permutation {
     processes: Vec<usize>,
 }
 
-/// One thread's cache of permuted values for symmetry reduction, filled on demand. It has one entry per permutation.
+/// One thread's cache of permuted values for symmetry reduction, filled on demand. It has one entry per permutation,
+/// and the hashes of values for portable fingerprints.
 #[derive(Default)]
-pub(super) struct ImageCache(Vec<Images>);
+pub(super) struct ImageCache(Vec<Images>, ComponentHashes);
 
 /// The cached results of one permutation.
 #[derive(Default)]
@@ -159,19 +167,46 @@ impl ModelContext {
     pub(super) fn canonical_fingerprint(&self, state: &StateVector, images: &mut ImageCache) -> Fingerprint {
         let least = self.representative(state, images);
         let row = least.as_deref().unwrap_or(state);
-        let Some(view) = &self.canonicalizer.view else { return Fingerprint::of(row) };
-        let Ok(value) = self.program.value(view, &self.seen(row)) else { return Fingerprint::of(state) };
+        let Some(view) = &self.canonicalizer.view else { return self.exact_fingerprint(row, images) };
+        let Ok(value) = self.program.value(view, &self.seen(row)) else { return self.exact_fingerprint(state, images) };
         Fingerprint::of_value(&value)
+    }
+
+    /// Returns the fingerprint of `state` without regard to `VIEW` and `SYMMETRY`.
+    pub(super) fn exact_fingerprint(&self, state: &StateVector, ImageCache(_, hashes): &mut ImageCache) -> Fingerprint {
+        self.portable_fingerprint(state, hashes).unwrap_or_else(|| Fingerprint::of(state))
+    }
+
+    /// Returns the fingerprint of the values in `state`, or `None` if the search may use that of its ids.
+    #[inline]
+    fn portable_fingerprint(&self, state: &StateVector, hashes: &mut ComponentHashes) -> Option<Fingerprint> {
+        let is_portable = self.canonicalizer.is_portable.load(Ordering::Relaxed);
+        is_portable.then(|| hashes.fingerprint(state, |at, id| self.component_hash(at, id)))
+    }
+
+    /// Returns the amount that the value `id` in `component` adds to a portable fingerprint.
+    #[inline(never)]
+    pub(super) fn component_hash(&self, component: usize, id: u32) -> Fingerprint {
+        Fingerprint::of_digest(Fingerprint::of_value(&(component, self.component_value(component, id))).bits())
+    }
+
+    /// Returns the content of one component of an interpreter's state vector as a value.
+    pub(super) fn component_value(&self, component: usize, id: u32) -> Value {
+        match component.checked_sub(self.globals.len()) {
+            None => self.globals[component].value(id).clone(),
+            Some(n) => self.processes.get(n).map_or(Value::Int(id.into()), |states| states.value(id).to_value()),
+        }
     }
 
     /// Returns the state that represents all states that are symmetric to `state`. It is found by applying every
     /// permutation of the symmetry group and taking the lexicographically smallest state vector. Returns `None` if
     /// `state` is already the smallest.
-    fn representative(&self, state: &StateVector, ImageCache(images): &mut ImageCache) -> Option<Vec<u32>> {
+    fn representative(&self, state: &StateVector, ImageCache(images, hashes): &mut ImageCache) -> Option<Vec<u32>> {
         let permutations = &self.canonicalizer.permutations;
         images
             .resize_with(permutations.len(), || Images { numbers: vec![Vec::new(); state.len()], ..Images::default() });
         let (mut least, mut next) = (None::<Vec<u32>>, state.to_vec());
+        let mut least_key = self.portable_fingerprint(state, hashes).map(Fingerprint::bits);
         for (permutation, Images { numbers, parts }) in permutations.iter().zip(images) {
             if parts.get_mut().len() * permutations.len() > MAX_PARTS {
                 parts.get_mut().clear();
@@ -185,8 +220,9 @@ impl ModelContext {
                     *cached[*number as usize].get_or_insert_with(|| self.image(permutation, parts, at, *number));
                 next[process.map_or(at, |n| self.globals.len() + permutation.processes[n])] = image;
             }
-            if next[..] < *least.as_deref().unwrap_or(state) {
-                least = Some(next.clone());
+            let key = least_key.and_then(|_| self.portable_fingerprint(&next, hashes)).map(Fingerprint::bits);
+            if (key, &next[..]) < (least_key, least.as_deref().unwrap_or(state)) {
+                (least_key, least) = (key, Some(next.clone()));
             }
         }
         least

@@ -261,7 +261,7 @@ fn components(values: Vec<(Arc<str>, mpcal_values::Value)>) -> Vec<Component> {
 impl Worker for SpecificationWorker {
     #[inline]
     fn key(&mut self, state: &StateVector) -> Fingerprint {
-        if self.context.program.identifies_states() {
+        if self.context.program.needs_digests() {
             self.context.load(&mut self.evaluator, state);
             // A state without a view gets its plain fingerprint. The error is reported for a step that reaches it.
             return self.evaluator.digest(None).map_or_else(|_| Fingerprint::of(state), Fingerprint::of_digest);
@@ -296,7 +296,7 @@ impl Worker for SpecificationWorker {
     }
 
     fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
-        let (identifies_states, mut changes) = (self.context.program.identifies_states(), Vec::new());
+        let (needs_digests, mut changes) = (self.context.program.needs_digests(), Vec::new());
         scratch.with_own_deltas(|expansion, deltas| {
             for state in states {
                 let key = self.key(state);
@@ -305,7 +305,7 @@ impl Worker for SpecificationWorker {
                 let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
                     self.explore(state, |evaluator, parts, at| {
-                        let distance = if identifies_states {
+                        let distance = if needs_digests {
                             key.distance_to(Fingerprint::of_digest(evaluator.digest(Some(at))?))
                         } else {
                             let change = |[at, id]: &[u32; 2]| {
