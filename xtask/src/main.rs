@@ -11,6 +11,7 @@ mod compare_routes;
 mod compare_tlc;
 mod compat;
 mod corpus;
+mod distributed;
 mod etcd_clients;
 mod examples;
 mod fuzz;
@@ -105,6 +106,10 @@ enum Task {
     /// `--scale 1,10,100` shows how the time grows, and `--overhead 5` measures the cost of recording. The logs stay in
     /// target/trace-speed.
     TraceSpeed(trace_speed::Arguments),
+    /// Check and measure `mpcal-build verify` on several processes: results, memory, speed and recovery from kills
+    ///
+    /// Everything listens on loopback, or in network namespaces that the task creates and deletes.
+    Distributed(distributed::Arguments),
     /// Check that every public item of commit b166118 is unchanged, as the step `compat` of `ci` does
     Api {
         /// Print the public items instead: those of the working tree, or of a commit
@@ -159,6 +164,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Mutants(mutants) => mutants.run(),
         Task::CompareTlc(arguments) => compare_tlc::compare(&arguments),
         Task::TraceSpeed(arguments) => trace_speed::measure(&arguments),
+        Task::Distributed(arguments) => arguments.run(),
         Task::Api { print: None } => compat::check_api(repository::cargo("")),
         Task::Api { print: Some(commit) } => compat::print_api(commit.as_deref()),
         Task::Semver => compat::semver(),

@@ -1,0 +1,148 @@
+//! `cargo xtask distributed`: the long checks and measurements of searches on several processes.
+
+mod compare;
+mod kills;
+mod measure;
+mod network;
+mod relay;
+mod run;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+
+use self::run::Model;
+use crate::repository::{self, built, cargo, root};
+
+/// The arguments of `cargo xtask distributed`.
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    step: Step,
+    /// Run this `mpcal-build` instead of a new release build
+    #[arg(long, global = true, value_name = "PATH")]
+    checker: Option<PathBuf>,
+    /// The seed for the choice of models, victims and moments
+    #[arg(long, global = true, default_value_t = 1)]
+    seed: u64,
+    /// Fail if the step takes longer than this
+    #[arg(long, global = true, default_value_t = 120)]
+    minutes: u64,
+}
+
+#[derive(clap::Subcommand)]
+enum Step {
+    /// Compare verdicts, distinct states and counterexample lengths with those of one process
+    Compare(compare::Arguments),
+    /// Compare the peak memory of each of several processes with that of one, and print the bytes per state
+    Memory {
+        #[command(flatten)]
+        model: ModelChoice,
+        /// The number of processes
+        #[arg(long, default_value_t = 4)]
+        processes: usize,
+    },
+    /// Compare two processes that have one thread each with one process that has two threads
+    Speed {
+        #[command(flatten)]
+        model: ModelChoice,
+        /// The number of alternating pairs of runs
+        #[arg(long, default_value_t = 3)]
+        repetitions: usize,
+    },
+    /// Kill a random process at random moments, resume with a random number of processes, and compare the results
+    Kills {
+        #[command(flatten)]
+        model: ModelChoice,
+        /// The number of kills
+        #[arg(long, default_value_t = 20)]
+        kills: usize,
+    },
+    /// Delay the bytes between the namespaces of `compare --delay`
+    #[command(hide = true)]
+    Relay { count: u8, delay_ms: u64 },
+}
+
+/// The model of a step that needs only one.
+#[derive(clap::Args)]
+struct ModelChoice {
+    /// The module to check [default: xtask/models/Grid.tla]
+    #[arg(long, value_name = "FILE")]
+    model: Option<PathBuf>,
+    /// The configuration of that module [default: the file beside it]
+    #[arg(long, value_name = "FILE", requires = "model")]
+    config: Option<PathBuf>,
+    /// Give the default model 10^N states [default: 8 for `memory`, otherwise 7]
+    #[arg(long, value_name = "N", conflicts_with = "model")]
+    dimensions: Option<u32>,
+}
+
+impl ModelChoice {
+    fn resolve(&self, session: &Session, default_dimensions: u32) -> Result<Model> {
+        if let Some(module) = &self.model {
+            let configuration = self.config.clone().unwrap_or_else(|| module.with_extension("cfg"));
+            return Ok(Model { module: existing(module)?, configuration: existing(&configuration)? });
+        }
+        let dimensions = self.dimensions.unwrap_or(default_dimensions);
+        let configuration = session.directory.join(format!("Grid{dimensions}.cfg"));
+        let text = format!("SPECIFICATION Spec\nINVARIANT Inside\nCONSTANTS Dimensions = {dimensions} Size = 10\n");
+        fs::write(&configuration, text)?;
+        Ok(Model { module: root().join("xtask/models/Grid.tla"), configuration })
+    }
+}
+
+fn existing(path: &Path) -> Result<PathBuf> {
+    path.canonicalize().with_context(|| format!("cannot find {}", path.display()))
+}
+
+/// The settings that all runs of a step share.
+struct Session {
+    checker: PathBuf,
+    /// The directory for hosts files, outputs and checkpoints.
+    directory: PathBuf,
+    end: Instant,
+}
+
+/// A SplitMix64 generator.
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, bound: usize) -> usize {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        ((mixed ^ mixed >> 31) % bound as u64) as usize
+    }
+}
+
+impl Arguments {
+    pub(crate) fn run(&self) -> Result<()> {
+        if let Step::Relay { count, delay_ms } = self.step {
+            return Ok(relay::run((0..count).map(network::route), Duration::from_millis(delay_ms))?);
+        }
+        let checker = match &self.checker {
+            Some(checker) => existing(checker)?,
+            None => {
+                repository::run(&mut cargo("build --release --package mpcal-build"))?;
+                let debug = built("mpcal-build".as_ref());
+                let target = debug.ancestors().nth(2).context("the build has no directory")?;
+                existing(&target.join("release").join(debug.file_name().unwrap_or_default()))?
+            }
+        };
+        let directory = root().join(format!("target/distributed/{}", std::process::id()));
+        fs::create_dir_all(&directory)?;
+        let session = Session { checker, directory, end: Instant::now() + Duration::from_secs(60 * self.minutes) };
+        let mut random = Random(self.seed);
+        let outcome = match &self.step {
+            Step::Compare(arguments) => arguments.run(&session, &mut random),
+            Step::Memory { model, processes } => measure::memory(&session, &model.resolve(&session, 8)?, *processes),
+            Step::Speed { model, repetitions } => measure::speed(&session, &model.resolve(&session, 7)?, *repetitions),
+            Step::Kills { model, kills } => kills::run(&session, &model.resolve(&session, 7)?, *kills, &mut random),
+            Step::Relay { .. } => Ok(()),
+        };
+        outcome.with_context(|| format!("seed {}, files in {}", self.seed, session.directory.display()))?;
+        Ok(fs::remove_dir_all(&session.directory)?)
+    }
+}
