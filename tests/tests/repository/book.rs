@@ -80,7 +80,7 @@ fn code_samples_come_from_compiled_sources() {
         ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"].map(|file| Document::read(template.join(file)).text);
     rust.extend(written.iter().chain([&compiled]).map(|text| normalize_whitespace(text)));
     let (models, configurations) = (sources("tla"), sources("cfg"));
-    let (units, manifests) = (sources("service"), sources("yaml"));
+    let (units, manifests, scripts) = (sources("service"), sources("yaml"), sources("sh"));
     let mut failures = String::new();
     for document in documents() {
         for block in document.blocks() {
@@ -92,6 +92,7 @@ fn code_samples_come_from_compiled_sources() {
                     NodeConfig::<i64>::parse(block.text, "node.toml").map_err(|e| println!("{e}")).is_ok()
                 }
                 "ini" => units.iter().any(|source| is_excerpt_of(&block, source)),
+                "sh" => scripts.iter().any(|source| is_excerpt_of(&block, source)),
                 "yaml" => manifests.iter().any(|source| is_excerpt_of(&block, source)),
                 "toml" => block.text.parse::<toml::Table>().is_ok(),
                 // `documented_commands_print_the_output_shown` runs these.
