@@ -58,7 +58,26 @@ pub trait OpaqueSet<T>: 'static {
 /// ```
 pub struct Opaque<T, S>(Arc<Element<T>>, PhantomData<fn() -> S>);
 
-enum Element<T> {
+struct Element<T> {
+    /// The start of a value's encoding, padded with zeros, or zero for a sample. It decides most comparisons without
+    /// following a pointer.
+    head: [u64; 2],
+    content: Content<T>,
+}
+
+impl<T> Element<T> {
+    fn new(content: Content<T>) -> Self {
+        let mut bytes = [0; 16];
+        if let Content::Value(encoded, _) = &content {
+            let length = encoded.len().min(bytes.len());
+            bytes[..length].copy_from_slice(&encoded[..length]);
+        }
+        let head = u128::from_be_bytes(bytes);
+        Self { head: [(head >> 64) as u64, head as u64], content }
+    }
+}
+
+enum Content<T> {
     /// A model value from the TLC configuration, with a stand-in for its Rust value that is created on first use.
     Sample(Str, OnceLock<Option<T>>),
     /// A Rust value with its encoding.
@@ -94,7 +113,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// samples of the same name.
     #[must_use]
     pub fn sample(name: &str) -> Self {
-        Self(Arc::new(Element::Sample(name.into(), OnceLock::new())), PhantomData)
+        Self(Arc::new(Element::new(Content::Sample(name.into(), OnceLock::new()))), PhantomData)
     }
 
     /// Returns the Rust value.
@@ -103,9 +122,9 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// integers, and otherwise a value made of zeros. Returns `None` only if the type accepts none of these.
     #[must_use]
     pub fn try_value(&self) -> Option<&T> {
-        match &*self.0 {
-            Element::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
-            Element::Value(_, value) => Some(value),
+        match &self.0.content {
+            Content::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
+            Content::Value(_, value) => Some(value),
         }
     }
 
@@ -113,9 +132,9 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     #[doc(hidden)]
     #[must_use]
     pub fn sort_key(&self) -> Value {
-        match &*self.0 {
-            Element::Sample(name, _) => Value::Model(name.clone()),
-            Element::Value(..) => Value::Model(Str::literal(name::PREFIX)),
+        match &self.0.content {
+            Content::Sample(name, _) => Value::Model(name.clone()),
+            Content::Value(..) => Value::Model(Str::literal(name::PREFIX)),
         }
     }
 
@@ -124,7 +143,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
             return Err(Self::invalid("the value was encoded from another type"));
         }
         let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
-        Ok(Self(Arc::new(Element::Value(encoded, value)), PhantomData))
+        Ok(Self(Arc::new(Element::new(Content::Value(encoded, value))), PhantomData))
     }
 
     fn checked_sample(name: &str) -> Eval<Self> {
@@ -157,9 +176,9 @@ pub enum Format {
 impl<T, S> Opaque<T, S> {
     /// Returns a key that sorts like the element's name as a model value.
     fn key(&self) -> (bool, &[u8]) {
-        match &*self.0 {
-            Element::Sample(name, _) => (false, name.as_bytes()),
-            Element::Value(encoded, _) => (true, encoded),
+        match &self.0.content {
+            Content::Sample(name, _) => (false, name.as_bytes()),
+            Content::Value(encoded, _) => (true, encoded),
         }
     }
 }
@@ -193,7 +212,7 @@ impl<T, S> Clone for Opaque<T, S> {
 
 impl<T, S> PartialEq for Opaque<T, S> {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.key() == other.key()
+        Arc::ptr_eq(&self.0, &other.0) || self.0.head == other.0.head && self.key() == other.key()
     }
 }
 
@@ -206,8 +225,10 @@ impl<T, S> PartialOrd for Opaque<T, S> {
 }
 
 impl<T, S> Ord for Opaque<T, S> {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.key().cmp(&other.key())
+        let head = |element: &Self| (element.0.head[0], element.0.head[1]);
+        head(self).cmp(&head(other)).then_with(|| self.key().cmp(&other.key()))
     }
 }
 
@@ -219,21 +240,21 @@ impl<T, S> Hash for Opaque<T, S> {
 
 impl<T: Debug, S> Debug for Opaque<T, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &*self.0 {
-            Element::Sample(name, _) => f.write_str(name),
-            Element::Value(_, value) => value.fmt(f),
+        match &self.0.content {
+            Content::Sample(name, _) => f.write_str(name),
+            Content::Value(_, value) => value.fmt(f),
         }
     }
 }
 
 impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
-        match &*self.0 {
+        match &self.0.content {
             _ if serializer.is_human_readable() && self.try_value().is_some() => {
                 S::Codec::serialize(&**self, serializer)
             }
-            Element::Sample(name, _) => name.serialize(serializer),
-            Element::Value(encoded, _) => serializer.serialize_bytes(&Self::parts(encoded).binary()),
+            Content::Sample(name, _) => name.serialize(serializer),
+            Content::Value(encoded, _) => Self::parts(encoded).serialize(serializer),
         }
     }
 }
@@ -255,9 +276,9 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
 
 impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     fn to_value(&self) -> Value {
-        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &*self.0 {
-            Element::Sample(name, _) => Value::Model(name.clone()),
-            Element::Value(encoded, _) => Value::Model(Self::parts(encoded).name()),
+        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &self.0.content {
+            Content::Sample(name, _) => Value::Model(name.clone()),
+            Content::Value(encoded, _) => Value::Model(Self::parts(encoded).name()),
         })
     }
 

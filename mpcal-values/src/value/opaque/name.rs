@@ -28,7 +28,12 @@ const ABBREVIATED_LENGTH: usize = KEPT_LENGTH + 16;
 
 const DIGITS: &[u8; 16] = b"0123456789abcdef";
 
+/// The capacity in bytes above which a thread's encoding buffer is freed after use.
+const MAX_RETAINED_CAPACITY: usize = 64 << 10;
+
 thread_local! {
+    /// The buffer in which a value's binary encoding is assembled.
+    static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
     static IS_ABBREVIATING: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -104,11 +109,21 @@ impl<P: AsRef<[u8]>> Parts<'_, P> {
         name.into()
     }
 
-    /// Returns the value's binary encoding.
-    pub(super) fn binary(&self) -> Vec<u8> {
+    /// Serializes the value in a binary format.
+    pub(super) fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let abbreviation = self.abbreviation();
         let payload = abbreviation.as_deref().unwrap_or(self.payload.as_ref());
-        [&[self.format.markers().1][..], self.set.as_bytes(), b":", payload].concat()
+        let mut bytes = BUFFER.try_with(Cell::take).unwrap_or_default();
+        bytes.clear();
+        bytes.push(self.format.markers().1);
+        bytes.extend_from_slice(self.set.as_bytes());
+        bytes.push(b':');
+        bytes.extend_from_slice(payload);
+        let result = serializer.serialize_bytes(&bytes);
+        if bytes.capacity() <= MAX_RETAINED_CAPACITY {
+            let _ = BUFFER.try_with(|buffer| buffer.set(bytes));
+        }
+        result
     }
 
     /// Returns the replacement for the contents, if they are long and the thread is [`abbreviating`].
@@ -161,7 +176,7 @@ impl<R, F: FnOnce(Encoded<'_>) -> R> Visitor<'_> for NameVisitor<F> {
 /// Serializes the name of a model value.
 pub(crate) fn serialize<S: Serializer>(name: &Str, serializer: S) -> Result<S::Ok, S::Error> {
     match Parts::of_name(name) {
-        Some(parts) if !serializer.is_human_readable() => serializer.serialize_bytes(&parts.binary()),
+        Some(parts) if !serializer.is_human_readable() => parts.serialize(serializer),
         _ => name.serialize(serializer),
     }
 }
