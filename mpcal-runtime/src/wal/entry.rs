@@ -258,9 +258,14 @@ fn framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     if length < 0x80 {
         out[start] = length as u8;
     } else {
-        let mut prefix = Vec::new();
-        encode_into(&mut prefix, &(length as u64));
-        out.splice(start..=start, prefix);
+        // The prefix is encoded at the end, where it also makes room for the shift.
+        let end = out.len();
+        encode_into(out, &(length as u64));
+        let (mut prefix, size) = ([0; 10], out.len() - end);
+        prefix[..size].copy_from_slice(&out[end..]);
+        out.pop();
+        out.copy_within(start + 1..end, start + size);
+        out[start..start + size].copy_from_slice(&prefix[..size]);
     }
 }
 

@@ -13,6 +13,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use parking_lot::MutexGuard;
 use tokio::time::Instant;
 
 use super::record::RecordBody;
@@ -143,7 +144,8 @@ impl WalInner {
         let can_write = |writer: &&WalWriter| !is_over && writer.is_quick && !writer.storage.is_due();
         let permit = slot.as_ref().filter(can_write).and_then(|_| host::start_blocking());
         let Some(mut writer) = permit.as_ref().and_then(|_| slot.take()) else {
-            return self.notify_writer(&mut pending);
+            drop(slot);
+            return self.notify_writer(pending);
         };
         let last = pending.take(&mut writer.bytes);
         drop((slot, pending));
@@ -170,16 +172,20 @@ impl WalInner {
     }
 
     /// Wakes the writer thread to write the buffered records.
-    pub(super) fn notify_writer(&self, pending: &mut WriteBuffer) {
+    ///
+    /// The lock is released first. The woken thread may preempt this one, and would otherwise spin on the lock and then
+    /// yield its core, which delays the fsync.
+    fn notify_writer(&self, mut pending: MutexGuard<'_, WriteBuffer>) {
         pending.is_notified = true;
+        drop(pending);
         self.work.notify_one();
     }
 
     /// Wakes the writer thread if records are buffered and it has not been notified of them.
     fn notify_writer_if_needed(&self) {
-        let mut pending = self.pending.lock();
+        let pending = self.pending.lock();
         if !pending.bytes.is_empty() && !pending.is_notified {
-            self.notify_writer(&mut pending);
+            self.notify_writer(pending);
         }
     }
 
