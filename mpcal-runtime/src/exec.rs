@@ -5,3 +5,4 @@ pub(crate) mod driver;
 pub(crate) mod initial;
 pub(crate) mod node;
 pub(crate) mod stepper;
+mod turn;

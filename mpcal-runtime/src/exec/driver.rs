@@ -16,15 +16,12 @@ use std::task::{Context, Poll};
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
 use crate::exec::stepper::{Outcome, Stepper};
+use crate::exec::turn::Turn;
 use crate::host::inspection::{Inspection, StepEffects};
 use crate::host::{self, Host};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
 use crate::txn::wait_list::{Notifier, WakePermits};
-
-/// The number of attempts after which a busy driver yields to other tokio tasks. Both committed and blocked attempts
-/// count, and the count restarts when the driver sleeps.
-const STEPS_PER_TURN: u32 = 128;
 
 /// The number of steps for which a driver uses pessimistic locking after a conflict with another archetype.
 ///
@@ -108,8 +105,7 @@ pub struct Driver<A: Archetype> {
     alarm: Arc<Notifier>,
     counters: Counters,
     meter: Meter,
-    /// The number of attempts, committed or blocked, since the driver last let other tokio tasks run.
-    steps_since_yield: u32,
+    turn: Turn,
     /// The number of upcoming steps that lock their shared state in advance (pessimistic locking). A conflict with
     /// another archetype sets it to `PESSIMISTIC_STEPS`, and each step decrements it.
     pessimistic_steps: u32,
@@ -136,11 +132,11 @@ impl<A: Archetype> Driver<A> {
         stepper.section.observed = host.as_ref().is_some_and(|host| host.observes_effects()).then(Vec::new);
         Self {
             meter: Meter::new(stepper.archetype().name()),
+            turn: Turn::new(host.is_none().then_some(host::now)),
             stepper,
             host,
             alarm: Arc::default(),
             counters: Counters::default(),
-            steps_since_yield: 0,
             pessimistic_steps: 0,
             expects_idle: true,
             has_stepped: false,
@@ -188,7 +184,7 @@ impl<A: Archetype> Driver<A> {
                 Progress::Committed => {
                     self.expects_idle &= !self.has_stepped;
                     self.has_stepped = true;
-                    self.maybe_yield().await;
+                    self.maybe_yield(true).await;
                 }
                 Progress::Blocked => {
                     self.expects_idle |= self.has_stepped;
@@ -199,7 +195,7 @@ impl<A: Archetype> Driver<A> {
                     let has_slept;
                     (has_slept, calls) = self.stepper.section.watch_set().sleep(&self.alarm).await;
                     if has_slept {
-                        self.steps_since_yield = 0;
+                        self.turn.restart();
                     }
                 }
                 Progress::Done => return Ok(()),
@@ -207,14 +203,13 @@ impl<A: Archetype> Driver<A> {
         }
     }
 
-    /// Yields to other tasks once every [`STEPS_PER_TURN`] calls.
-    async fn maybe_yield(&mut self) {
-        self.steps_since_yield += 1;
-        if self.steps_since_yield >= STEPS_PER_TURN {
-            self.steps_since_yield = 0;
+    /// Counts an attempt, and yields to other tasks if that ends the turn.
+    async fn maybe_yield(&mut self, has_committed: bool) {
+        if self.turn.count_attempt(has_committed) {
             self.meter.publish();
             self.stepper.section.deferred_notify().notify();
             tokio::task::yield_now().await;
+            self.turn.restart();
         }
     }
 
@@ -258,7 +253,7 @@ impl<A: Archetype> Driver<A> {
                     if !self.stepper.section.next_path() {
                         return Ok(Progress::Blocked);
                     }
-                    self.maybe_yield().await;
+                    self.maybe_yield(false).await;
                 }
                 Outcome::Conflict => {
                     self.counters.conflicts += 1;
