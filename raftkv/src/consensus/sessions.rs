@@ -23,6 +23,10 @@ use crate::store;
 /// The time limit for a command or a read index.
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The number of readers that pass a barrier together. Their responses are sent before the next ones are prepared, so
+/// that clients and server work at the same time.
+const READERS_PER_TURN: usize = 32;
+
 /// The mailbox of each session. The map is ordered so that a simulation wakes the sessions in a fixed order.
 type Routes = Mutex<BTreeMap<i64, Arc<Mailbox>>>;
 
@@ -107,7 +111,12 @@ impl Sessions {
             self.has_readers.notified().await;
             let readers = std::mem::take(&mut *self.readers.lock());
             if !readers.is_empty() && self.run(store::empty_read()).await.is_ok() {
-                readers.into_iter().for_each(|reader| _ = reader.send(()));
+                for (number, reader) in readers.into_iter().enumerate() {
+                    if number > 0 && number.is_multiple_of(READERS_PER_TURN) {
+                        tokio::task::yield_now().await;
+                    }
+                    let _ = reader.send(());
+                }
             }
         }
     }

@@ -163,8 +163,7 @@ impl EtcdService {
         if !needs.is_empty() && !self.auth.has_joined.load(Ordering::Acquire) {
             Box::pin(self.catch_up(needs)).await.map_err(|_| TIMED_OUT)?;
         }
-        let local = self.check(&self.state.now(), caller, needs);
-        match local {
+        match self.check_locally(caller, needs) {
             Ok(version) => Ok(version),
             // The user or the permission may be so new that this server has yet to apply it.
             Err(denial) => self.check(&Box::pin(self.freshest_store()).await.map_err(|_| denial)?, caller, needs),
@@ -191,7 +190,7 @@ impl EtcdService {
     pub(super) fn reauthorize(&self, caller: &Caller, needs: &[Need], version: i64) -> Result<i64, EtcdError> {
         match self.state.inspect(|store| store.meta.get(&ENTRY).map_or(0, |entry| entry.version)) == version {
             true => Ok(version),
-            false => self.check(&self.state.now(), caller, needs),
+            false => self.check_locally(caller, needs),
         }
     }
 
@@ -204,7 +203,7 @@ impl EtcdService {
         let call = CALL.try_with(Arc::clone).ok().filter(|_| !command.reads);
         let Some(call) = call else { return submit(command).await };
         loop {
-            let version = self.check(&self.state.now(), &call.caller, &call.needs)?;
+            let version = self.check_locally(&call.caller, &call.needs)?;
             let guard = Guard { name: ENTRY, version };
             let guards: Seq<_> = command.guards.iter().cloned().chain([guard]).collect();
             let outcome = submit(Command { guards, ..command.clone() }).await?;
@@ -260,6 +259,15 @@ impl EtcdService {
     /// Returns the cluster's secret if it keeps anonymous clients out while authentication is disabled.
     fn bootstrap_secret(&self) -> Option<&Secret> {
         self.settings.consensus.secret.as_ref().filter(|_| !self.settings.api.allow_anonymous)
+    }
+
+    /// Checks `needs` against this server's store, which is not copied if the server admits everyone.
+    fn check_locally(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
+        let (version, policy) = self.state.inspect(|store| self.auth.policy(store));
+        match policy.is_enabled || self.bootstrap_secret().is_some() {
+            true => self.check(&self.state.now(), caller, needs),
+            false => Ok(version),
+        }
     }
 
     fn check(&self, store: &Store, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
