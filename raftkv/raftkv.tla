@@ -206,6 +206,14 @@ Learned(snapshot, log, commit, index, term) ==
   LET known == Min(index, Last(snapshot, log))
   IN IF known > commit /\ TermAt(snapshot, log, known) = term THEN known ELSE commit
 
+\* Group commit. While the leader has few unstable entries `fresh`, it holds them back until it has applied its earlier
+\* entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
+\* fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
+\* `Window` below 16 turns group commit off.
+IsFew(fresh) == Len(fresh) < Window \div 8
+IsHeldBack(snapshot, log, fresh, applied, change) ==
+  IsFew(fresh) /\ change <= applied /\ applied < Last(snapshot, log)
+
 NoSnapshot ==
   [index |-> 0, machine |-> NewMachine, from |-> 0, term |-> 0, end |-> 0, configuration |-> NoConfiguration]
 
@@ -316,7 +324,8 @@ ReadFor(machine, index, request) ==
     }
   }
 
-  \* An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE).
+  \* An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
+  \* schedules (TRUE) or cancels (FALSE) an early one.
   mapping macro Beat {
     read {
       await $variable > 0;
@@ -326,7 +335,7 @@ ReadFor(machine, index, request) ==
       };
     }
     write {
-      assert FALSE;
+      skip;
     }
   }
 
@@ -766,7 +775,8 @@ ReadFor(machine, index, request) ==
     with (all = log \o fresh) {
       if (\/ next[m.from] <= snapshot.from
           \/ m.fits /\ match[m.from] < snapshot.from
-          \/ next[m.from] <= BatchEnd(snapshot, all, match[m.from], Last(snapshot, all), Window, WindowBytes)) {
+          \/ /\ next[m.from] <= BatchEnd(snapshot, all, match[m.from], Last(snapshot, all), Window, WindowBytes)
+             /\ ~IsFew(fresh) \/ next[m.from] <= Last(snapshot, log)) {
         Replicate({m.from});
       };
     };
@@ -794,7 +804,12 @@ ReadFor(machine, index, request) ==
         reads := Append(reads, [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first), origin |-> origin,
                                 requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
       };
-      if (writes # <<>> \/ ~leads) {
+      if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(fresh)) {
+        \* A later step sends the entries. If they are held back for long, an early heartbeat does.
+        if (IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))) {
+          heartbeat := TRUE;
+        };
+      } else if (writes # <<>> \/ ~leads) {
         Replicate(DOMAIN next);
       };
     };
@@ -1084,11 +1099,21 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Persist the leader's unstable entries, in parallel with their replication.
+          \* Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
           await fresh # <<>>;
-          log := log \o fresh;
-          fresh := <<>>;
-          Commit();
+          await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
+          heartbeat := FALSE;
+          with (all = log \o fresh;
+                due = {s \in IF IsFew(fresh) THEN DOMAIN next ELSE {} :
+                         next[s] <= BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)}) {
+            if (due # {}) {
+              Replicate(due);
+            } else {
+              log := all;
+              fresh := <<>>;
+              Commit();
+            };
+          };
         } or {
           \* Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
           await applied < commit;
@@ -1821,9 +1846,11 @@ ReadFor(machine, index, request) ==
                               UNION {LET all == state.log \o state.fresh
                                      IN IF \/ state3.next[m.from] <= state.snapshot.from
                                            \/ m.fits /\ state3.match[m.from] < state.snapshot.from
-                                           \/ state3.next[m.from]
-                                              <= BatchEnd(state.snapshot, all, state3.match[m.from],
-                                                          Last(state.snapshot, all), Window, WindowBytes)
+                                           \/ /\ state3.next[m.from]
+                                                 <= BatchEnd(state.snapshot, all, state3.match[m.from],
+                                                             Last(state.snapshot, all), Window, WindowBytes)
+                                              /\ \/ ~IsFew(state.fresh)
+                                                 \/ state3.next[m.from] <= Last(state.snapshot, state.log)
                                         THEN
                                           Replicate(state3, {m.from})
                                         ELSE {state3}
@@ -1970,7 +1997,10 @@ ReadFor(machine, index, request) ==
                                                                           requests |-> [i \in 1..Len(gets) |->
                                                                                          gets[i].request]])]
                                                  ELSE state2}
-                                  IN UNION {IF writes # <<>> \/ ~leads THEN Replicate2(state3) ELSE {state3}
+                                  IN UNION {IF writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(state3.fresh) THEN
+                                              {state3}
+                                            ELSE IF writes # <<>> \/ ~leads THEN Replicate2(state3)
+                                            ELSE {state3}
                                             : state3 \in states}
                                   : servers \in SUBSET {s \in Servers : self \in state.promises[s]}}
 
@@ -2398,7 +2428,10 @@ ReadFor(machine, index, request) ==
                                       [round |-> IF leads THEN 0 ELSE round, from |-> Max(commit, first),
                                        origin |-> self, requests |-> [i \in 1..Len(gets) |-> gets[i].request]]);
                     };
-                    if (writes # <<>> \/ ~leads) {
+                    if (writes # <<>> /\ (gets = <<>> \/ leads) /\ IsFew(fresh)) {
+                      \* A later step sends the entries. If they are held back for long, an early heartbeat does.
+                      skip;
+                    } else if (writes # <<>> \/ ~leads) {
                       \* Macro Replicate(DOMAIN next)
                       with (all2 = log \o fresh;
                             upTo = [s \in DOMAIN next |->
@@ -2483,14 +2516,57 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Persist the leader's unstable entries, in parallel with their replication.
+          \* Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
           await fresh # <<>>;
-          log := log \o fresh;
-          fresh := <<>>;
-          \* Macro Commit()
-          with (all = log \o fresh; index = ByQuorum(self :> Last(snapshot, log) @@ match, configuration.voters)) {
-            if (index > commit /\ TermAt(snapshot, all, index) = term) {
-              commit := index;
+          await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
+          with (all = log \o fresh;
+                due = {s \in (IF IsFew(fresh) THEN DOMAIN next ELSE {}) :
+                        next[s] <= BatchEnd(snapshot, all, match[s], Last(snapshot, all), Window, WindowBytes)}) {
+            if (due # {}) {
+              \* Macro Replicate(due)
+              with (all2 = log \o fresh;
+                    upTo = [s \in due |->
+                             BatchEnd(snapshot, all2, match[s], Last(snapshot, all2), Window, WindowBytes)]) {
+                \* Macro Send(...)
+                with (outgoing = [s \in due |->
+                                   IF next[s] <= snapshot.from
+                                   THEN [kind |-> InstallSnapshot, from |-> self, term |-> term, round |-> round,
+                                         snapshot |-> Behind(snapshot, all2, snapshot.index)]
+                                   ELSE [kind |-> AppendEntries, from |-> self, term |-> term, previous |-> next[s] - 1,
+                                         previousTerm |-> TermAt(snapshot, all2, next[s] - 1),
+                                         entries |-> Entries(snapshot, all2, next[s], upTo[s]), commit |-> commit,
+                                         round |-> round, held |-> held]]) {
+                  \* Write send via Post
+                  with (value = [peer \in DOMAIN outgoing |->
+                                  [message |-> outgoing[peer], disk |-> identity.disk,
+                                   cluster |-> IF role = Leader THEN configuration.cluster ELSE settled.cluster,
+                                   yourDisk |-> DiskOf(configuration, peer),
+                                   yourIndex |-> Max(Reached(held, DiskOf(configuration, peer)),
+                                                     IF outgoing[peer].term = 0 THEN 0 ELSE Reached(match, peer))]];
+                        lost \in IF Lossy THEN SUBSET (DOMAIN value) ELSE {{}}) {
+                    network := [to \in Servers |->
+                                 [from \in Servers |->
+                                   IF /\ to \in DOMAIN value \ lost
+                                      /\ from = value[to].message.from
+                                      /\ Len(network[to][from]) < Capacity
+                                   THEN Append(network[to][from], value[to])
+                                   ELSE network[to][from]]];
+                  };
+                };
+                next := [s \in DOMAIN next |->
+                          IF s \notin due THEN next[s]
+                          ELSE IF next[s] <= snapshot.from THEN snapshot.index + 1
+                          ELSE Max(next[s], upTo[s] + 1)];
+              };
+            } else {
+              log := all;
+              fresh := <<>>;
+              \* Macro Commit()
+              with (all2 = log \o fresh; index = ByQuorum(self :> Last(snapshot, log) @@ match, configuration.voters)) {
+                if (index > commit /\ TermAt(snapshot, all2, index) = term) {
+                  commit := index;
+                };
+              };
             };
           };
         } or {

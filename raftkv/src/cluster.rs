@@ -19,7 +19,7 @@ use crate::consensus::peers::{self, PeerPort};
 use crate::consensus::requests::{Answers, Requests};
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
-use crate::consensus::{join, pacemaker, progress};
+use crate::consensus::{heartbeat, join, pacemaker, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
@@ -119,7 +119,7 @@ impl Server {
         let (requests, queue) = input(MAX_REQUESTS);
         let ((local, local_replies), (remote, remote_replies)) = (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
-        let ((order, orders), (beat, heartbeat)) = (input(MAX_ORDERS), input(1));
+        let ((order, orders), (beat, beats)) = (input(MAX_ORDERS), input(1));
         let (removed, is_removed) = signal::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
@@ -149,6 +149,8 @@ impl Server {
         tasks.spawn(publisher.run(local_replies, sessions.clone()));
         tasks.spawn(sessions.serve_barriers());
         tasks.spawn(timer.clone().tick(beat.clone()));
+        let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
+        tasks.spawn(linger);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
         tasks.spawn(port.clone().follow(configuration.clone()));

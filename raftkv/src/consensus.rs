@@ -5,6 +5,7 @@
 
 pub(crate) mod data_directory;
 pub(crate) mod fate;
+pub(crate) mod heartbeat;
 pub(crate) mod join;
 pub(crate) mod members;
 mod migration;

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xebfd_fc50_a7d0_3ec9);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x27c5_c0fb_d2b7_f142);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -448,7 +448,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:220
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:228
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -1130,7 +1130,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, raftkv.tla:213
+        /// `Behind`, raftkv.tla:221
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -1191,6 +1191,16 @@ mod model {
                         && rt::for_all(&all, |other| Ok(!has(other)? || *other <= *n))?,
                 ),
             )
+        }
+
+        /// Group commit. While the leader has few unstable entries `fresh`, it holds them back until it has applied its earlier
+        /// entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
+        /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
+        /// `Window` below 16 turns group commit off.
+        ///
+        /// `IsFew(fresh) == Len(fresh) < Window \div 8`, raftkv.tla:213
+        pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
+            Ok(rt::len(fresh) < rt::divide(self.window, 8)?)
         }
 
         /// The configuration after an operator's `order`.
@@ -1260,7 +1270,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:225
+        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:233
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -1268,9 +1278,24 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:224
+        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:232
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
+        }
+
+        /// `IsHeldBack`, raftkv.tla:214
+        pub fn is_held_back(
+            &self,
+            snapshot: &Snapshot,
+            log: &rt::Seq<Entry>,
+            fresh: &rt::Seq<Entry>,
+            applied: i64,
+            change: i64,
+        ) -> rt::Eval<bool> {
+            Ok(
+                self.is_few(fresh)? && change <= applied
+                    && applied < self.last(snapshot, log)?,
+            )
         }
 
         /// The committed index that each bound member's disk holds, given the index that each member has `reached`.
@@ -1309,19 +1334,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:226
+        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:234
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:227
+        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:235
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// Replies to clients: a redirect to the leader, the outcome of an applied command, or the result of a read.
         ///
-        /// `RedirectFor`, raftkv.tla:230
+        /// `RedirectFor`, raftkv.tla:238
         pub fn redirect_for(&self, request: &Request, leader: i64) -> ReplyRecord {
             ReplyRecord::Redirect {
                 client: request.client,
@@ -2709,7 +2734,7 @@ mod model {
             }
         }
 
-        /// `AnswerFor`, raftkv.tla:233
+        /// `AnswerFor`, raftkv.tla:241
         pub fn answer_for(
             &self,
             machine: &Machine,
@@ -2750,7 +2775,7 @@ mod model {
             )
         }
 
-        /// `ReadFor`, raftkv.tla:240
+        /// `ReadFor`, raftkv.tla:248
         pub fn read_for(
             &self,
             machine: Machine,
@@ -2765,7 +2790,7 @@ mod model {
             })
         }
 
-        /// `NoSnapshot`, raftkv.tla:209
+        /// `NoSnapshot`, raftkv.tla:217
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -3901,7 +3926,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, raftkv.tla:247. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, raftkv.tla:255. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -3912,7 +3937,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, raftkv.tla:263. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, raftkv.tla:271. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -3922,7 +3947,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, raftkv.tla:279. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, raftkv.tla:287. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -3932,7 +3957,7 @@ mod model {
 
     /// The sending side of that queue. A request may be lost.
     ///
-    /// Mapping macro `Queued`, raftkv.tla:293. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Queued`, raftkv.tla:301. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Queued`",
         label = "the parameter is mapped via `Queued`",
@@ -3943,7 +3968,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, raftkv.tla:308. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, raftkv.tla:316. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -3951,9 +3976,10 @@ mod model {
     )]
     pub trait Sometimes: rt::MappingMacro {}
 
-    /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE).
+    /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
+    /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, raftkv.tla:320. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, raftkv.tla:329. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -3963,7 +3989,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, raftkv.tla:334. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, raftkv.tla:343. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -3974,7 +4000,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, raftkv.tla:349. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, raftkv.tla:358. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -3984,7 +4010,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, raftkv.tla:366. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, raftkv.tla:375. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -3994,7 +4020,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, raftkv.tla:378. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, raftkv.tla:387. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -4005,7 +4031,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, raftkv.tla:389. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, raftkv.tla:398. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -4015,7 +4041,7 @@ mod model {
 
     /// The receiving side of one client's replies.
     ///
-    /// Mapping macro `Reply`, raftkv.tla:407. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reply`, raftkv.tla:416. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reply`",
         label = "the parameter is mapped via `Reply`",
@@ -4025,7 +4051,7 @@ mod model {
 
     /// The application's next command. Each read appends an invocation to the history that `Linearizable` checks.
     ///
-    /// Mapping macro `Asked`, raftkv.tla:421. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Asked`, raftkv.tla:430. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Asked`",
         label = "the parameter is mapped via `Asked`",
@@ -4035,7 +4061,7 @@ mod model {
 
     /// The result for the application. Each write appends a response to the history.
     ///
-    /// Mapping macro `Answered`, raftkv.tla:435. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Answered`, raftkv.tla:444. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Answered`",
         label = "the parameter is mapped via `Answered`",
@@ -4046,7 +4072,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, raftkv.tla:447. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, raftkv.tla:456. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -4057,7 +4083,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, raftkv.tla:464. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, raftkv.tla:473. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -4071,11 +4097,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, raftkv.tla:998
+            /// `start`, raftkv.tla:1013
             Start,
-            /// `serve`, raftkv.tla:1018
+            /// `serve`, raftkv.tla:1033
             Serve,
-            /// `leave`, raftkv.tla:1178
+            /// `leave`, raftkv.tla:1203
             Leave,
             Done,
         }
@@ -4085,68 +4111,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, raftkv.tla:964
+            /// `role = Follower`, raftkv.tla:979
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, raftkv.tla:966
+            /// `ballot = 0`, raftkv.tla:981
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, raftkv.tla:968
+            /// `votes = NoneReached`, raftkv.tla:983
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, raftkv.tla:971
+            /// `fresh = <<>>`, raftkv.tla:986
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, raftkv.tla:973
+            /// `next = NoneReached`, raftkv.tla:988
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, raftkv.tla:974
+            /// `match = NoneReached`, raftkv.tla:989
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, raftkv.tla:976
+            /// `first = 0`, raftkv.tla:991
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, raftkv.tla:978
+            /// `round = 0`, raftkv.tla:993
             pub round: i64,
-            /// `heard = NoneReached`, raftkv.tla:979
+            /// `heard = NoneReached`, raftkv.tla:994
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower.
             ///
-            /// `resent = NoneReached`, raftkv.tla:981
+            /// `resent = NoneReached`, raftkv.tla:996
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, raftkv.tla:984
+            /// `active = {}`, raftkv.tla:999
             pub active: rt::Set<i64>,
-            /// `silent = {}`, raftkv.tla:985
+            /// `silent = {}`, raftkv.tla:1000
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
             /// start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, raftkv.tla:988
+            /// `heir = Nobody`, raftkv.tla:1003
             pub heir: i64,
-            /// `handing = FALSE`, raftkv.tla:989
+            /// `handing = FALSE`, raftkv.tla:1004
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, raftkv.tla:991
+            /// `reads = <<>>`, raftkv.tla:1006
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, raftkv.tla:993
+            /// `strangers = {}`, raftkv.tla:1008
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, raftkv.tla:995
+            /// `commit = 0`, raftkv.tla:1010
             pub commit: i64,
-            /// `applied = 0`, raftkv.tla:996
+            /// `applied = 0`, raftkv.tla:1011
             pub applied: i64,
         }
 
@@ -4155,7 +4181,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, raftkv.tla:935
+        /// Archetype `Server`, raftkv.tla:950
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -4335,7 +4361,7 @@ mod model {
                 })
             }
 
-            /// `start`, raftkv.tla:998
+            /// `start`, raftkv.tla:1013
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
             //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
@@ -4423,7 +4449,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, raftkv.tla:1018
+            /// `serve`, raftkv.tla:1033
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -4468,7 +4494,7 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1178
+            /// `leave`, raftkv.tla:1203
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
@@ -4478,7 +4504,7 @@ mod model {
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, raftkv.tla:1020
+            /// A branch of `serve`, raftkv.tla:1035
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4491,7 +4517,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, raftkv.tla:1025
+            /// A branch of `serve`, raftkv.tla:1040
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -4526,7 +4552,7 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, raftkv.tla:1046
+            /// A branch of `serve`, raftkv.tla:1061
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section.wait_for(self.state.role == Role::Leader)?;
                 let quorum = self.quorum.read(section, &())?;
@@ -4555,7 +4581,7 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, raftkv.tla:1056
+            /// A branch of `serve`, raftkv.tla:1071
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section.wait_for(self.state.role == Role::Leader)?;
                 let regular = self.heartbeat.read(section, &())?;
@@ -4586,7 +4612,7 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, raftkv.tla:1068
+            /// A branch of `serve`, raftkv.tla:1083
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
@@ -4613,7 +4639,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, raftkv.tla:1076
+            /// A branch of `serve`, raftkv.tla:1091
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4630,24 +4656,79 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Persist the leader's unstable entries, in parallel with their replication.
+            /// Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
             ///
-            /// A branch of `serve`, raftkv.tla:1086
+            /// A branch of `serve`, raftkv.tla:1101
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section.wait_for(!self.state.fresh.is_empty())?;
+                let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
-                self.log.write(section, &(), rt::concat(&log, &self.state.fresh))?;
-                self.state.fresh = rt::Seq::<Entry>::new();
-                self.commit(section)?;
+                let configuration = self.configuration.read(section, &())?;
+                let condition = !self
+                    .constants
+                    .is_held_back(
+                        &snapshot,
+                        &log,
+                        &self.state.fresh,
+                        self.state.applied,
+                        self.constants.max(self.state.first, configuration.index),
+                    )?;
+                section.wait_for(condition)?;
+                self.heartbeat.write(section, &(), false)?;
+                let log = self.log.read(section, &())?;
+                let all = rt::concat(&log, &self.state.fresh);
+                let snapshot = self.snapshot.read(section, &())?;
+                let due = rt::filter(
+                    &if self.constants.is_few(&self.state.fresh)? {
+                        rt::domain(&self.state.next)
+                    } else {
+                        rt::Set::<i64>::new()
+                    },
+                    |s| Ok(
+                        *self.state.next.at(s)?
+                            <= ({
+                                let snapshot_2 = &snapshot;
+                                let log_2 = &all;
+                                let index = *self.state.r#match.at(s)?;
+                                let last = rt::lazy(|| -> rt::Eval<i64> {
+                                    self.constants.last(&snapshot, &all)
+                                });
+                                let count = self.constants.window;
+                                let bytes = self.constants.window_bytes;
+                                if index < snapshot_2.from || index >= last.clone()? {
+                                    index
+                                } else {
+                                    self.constants
+                                        .within(
+                                            snapshot_2,
+                                            log_2,
+                                            rt::add(index, 1)?,
+                                            self.constants.min(last.clone()?, rt::add(index, count)?),
+                                            rt::add(
+                                                self.constants.end_at(snapshot_2, log_2, index)?,
+                                                bytes,
+                                            )?,
+                                        )?
+                                }
+                            }),
+                    ),
+                )?;
+                if !due.is_empty() {
+                    self.replicate(section, &due)?;
+                } else {
+                    self.log.write(section, &(), all.clone())?;
+                    self.state.fresh = rt::Seq::<Entry>::new();
+                    self.commit(section)?;
+                }
                 Ok(Label::Serve)
             }
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, raftkv.tla:1092
+            /// A branch of `serve`, raftkv.tla:1117
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4753,7 +4834,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1116
+            /// A branch of `serve`, raftkv.tla:1141
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4811,7 +4892,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
             /// written in one record, which delays all requests behind it.
             ///
-            /// A branch of `serve`, raftkv.tla:1132
+            /// A branch of `serve`, raftkv.tla:1157
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4879,7 +4960,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1146
+            /// A branch of `serve`, raftkv.tla:1171
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -4912,7 +4993,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1156
+            /// A branch of `serve`, raftkv.tla:1181
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -4939,7 +5020,7 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1161
+            /// A branch of `serve`, raftkv.tla:1186
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
@@ -4951,7 +5032,7 @@ mod model {
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1165
+            /// A branch of `serve`, raftkv.tla:1190
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
                 section.wait_for(loss)?;
@@ -4988,7 +5069,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, raftkv.tla:478
+            /// Macro `Send(messages)`, raftkv.tla:487
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -5037,7 +5118,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:492
+            /// Macro `Replicate(to)`, raftkv.tla:501
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -5146,7 +5227,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:492
+            /// Macro `Replicate(to)`, raftkv.tla:501
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -5250,7 +5331,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, raftkv.tla:511
+            /// Macro `BeginRound()`, raftkv.tla:520
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -5266,7 +5347,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `wanted`,
             /// sent as `inSpite`, marks an election for a leadership transfer, which overrides lease promises.
             ///
-            /// Macro `AskForVotes(wanted)`, raftkv.tla:520
+            /// Macro `AskForVotes(wanted)`, raftkv.tla:529
             fn ask_for_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -5304,7 +5385,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(wanted)`, raftkv.tla:527
+            /// Macro `StartElection(wanted)`, raftkv.tla:536
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -5323,7 +5404,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:537
+            /// Macro `AppendChange(change)`, raftkv.tla:546
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -5397,7 +5478,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:537
+            /// Macro `AppendChange(change)`, raftkv.tla:546
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -5486,7 +5567,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:537
+            /// Macro `AppendChange(change)`, raftkv.tla:546
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -5580,7 +5661,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:537
+            /// Macro `AppendChange(change)`, raftkv.tla:546
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -5663,7 +5744,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `Lead()`, raftkv.tla:556
+            /// Macro `Lead()`, raftkv.tla:565
             fn lead(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -5702,7 +5783,7 @@ mod model {
 
             /// Becomes a follower without a leader. A deposed leader persists the entries that it has already sent.
             ///
-            /// Macro `StepDown()`, raftkv.tla:568
+            /// Macro `StepDown()`, raftkv.tla:577
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -5726,7 +5807,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `Join(newer)`, raftkv.tla:581
+            /// Macro `Join(newer)`, raftkv.tla:590
             fn join(&mut self, section: &mut rt::Section, newer: i64) -> rt::Step<()> {
                 self.term.write(section, &(), newer)?;
                 self.vote.write(section, &(), NOBODY)?;
@@ -5734,7 +5815,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, raftkv.tla:587
+            /// Macro `Halt(reason)`, raftkv.tla:596
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -5751,7 +5832,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, raftkv.tla:597
+            /// Macro `Commit()`, raftkv.tla:606
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -5779,7 +5860,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, raftkv.tla:608
+            /// Macro `HandleRequestVote(m)`, raftkv.tla:617
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -5831,7 +5912,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, raftkv.tla:628
+            /// Macro `HandleVote(m, disk)`, raftkv.tla:637
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -5869,7 +5950,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, raftkv.tla:641
+            /// Macro `FollowLeader(m)`, raftkv.tla:650
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -5889,7 +5970,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, raftkv.tla:653
+            /// Macro `Witness(indices)`, raftkv.tla:662
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -5924,7 +6005,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, raftkv.tla:664
+            /// Macro `HandleAppendEntries(m)`, raftkv.tla:673
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -6019,7 +6100,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:690
+            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:699
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -6085,7 +6166,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `OfferLeadership()`, raftkv.tla:712
+            /// Macro `OfferLeadership()`, raftkv.tla:721
             fn offer_leadership(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -6110,7 +6191,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `HandOver(to)`, raftkv.tla:720
+            /// Macro `HandOver(to)`, raftkv.tla:729
             fn hand_over(&mut self, section: &mut rt::Section, to: i64) -> rt::Step<()> {
                 self.state.heir = to;
                 self.quorum.write(section, &(), true)?;
@@ -6122,7 +6203,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:729
+            /// Macro `HandleOrder(order)`, raftkv.tla:738
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -6195,7 +6276,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:729
+            /// Macro `HandleOrder(order)`, raftkv.tla:738
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6259,7 +6340,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, raftkv.tla:752
+            /// Macro `HandleAppended(m)`, raftkv.tla:761
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -6305,7 +6386,7 @@ mod model {
                 let snapshot = self.snapshot.read(section, &())?;
                 if *self.state.next.at(&m_from)? <= snapshot.from
                     || (m_fits && *self.state.r#match.at(&m_from)? < snapshot.from)
-                    || *self.state.next.at(&m_from)?
+                    || (*self.state.next.at(&m_from)?
                         <= ({
                             let snapshot_2 = &snapshot;
                             let log_2 = &all;
@@ -6331,6 +6412,9 @@ mod model {
                                     )?
                             }
                         })
+                        && (!self.constants.is_few(&self.state.fresh)?
+                            || *self.state.next.at(&m_from)?
+                                <= self.constants.last(&snapshot, &log)?))
                 {
                     self.replicate(section, &rt::Set::<i64>::from([m_from]))?;
                 }
@@ -6350,7 +6434,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:783
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:793
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -6429,7 +6513,27 @@ mod model {
                             )?,
                         });
                 }
-                if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
+                if !rt::needed(&writes)?.is_empty()
+                    && (rt::needed(&gets)?.is_empty() || leads.clone()?)
+                    && self.constants.is_few(&self.state.fresh)?
+                {
+                    // A later step sends the entries. If they are held back for long, an early heartbeat does.
+                    let snapshot = self.snapshot.read(section, &())?;
+                    let log = self.log.read(section, &())?;
+                    let configuration = self.configuration.read(section, &())?;
+                    if self
+                        .constants
+                        .is_held_back(
+                            &snapshot,
+                            &log,
+                            &self.state.fresh,
+                            self.state.applied,
+                            self.constants.max(self.state.first, configuration.index),
+                        )?
+                    {
+                        self.heartbeat.write(section, &(), true)?;
+                    }
+                } else if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
                     // Replicate(DOMAIN next)
                     self.replicate_2(section)?;
                 }
@@ -6440,7 +6544,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:783
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:793
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6519,7 +6623,27 @@ mod model {
                             )?,
                         });
                 }
-                if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
+                if !rt::needed(&writes)?.is_empty()
+                    && (rt::needed(&gets)?.is_empty() || leads.clone()?)
+                    && self.constants.is_few(&self.state.fresh)?
+                {
+                    // A later step sends the entries. If they are held back for long, an early heartbeat does.
+                    let snapshot = self.snapshot.read(section, &())?;
+                    let log = self.log.read(section, &())?;
+                    let configuration = self.configuration.read(section, &())?;
+                    if self
+                        .constants
+                        .is_held_back(
+                            &snapshot,
+                            &log,
+                            &self.state.fresh,
+                            self.state.applied,
+                            self.constants.max(self.state.first, configuration.index),
+                        )?
+                    {
+                        self.heartbeat.write(section, &(), true)?;
+                    }
+                } else if !rt::needed(&writes)?.is_empty() || !leads.clone()? {
                     // Replicate(DOMAIN next)
                     self.replicate_2(section)?;
                 }
@@ -6529,7 +6653,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `PassOn(batch)`, raftkv.tla:805
+            /// Macro `PassOn(batch)`, raftkv.tla:820
             fn pass_on(
                 &mut self,
                 section: &mut rt::Section,
@@ -6579,7 +6703,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, raftkv.tla:818
+            /// Macro `HandleCommitted(m)`, raftkv.tla:833
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -6611,7 +6735,7 @@ mod model {
             /// Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
             /// configuration, so that no two leaders can rely on different disks of one member.
             ///
-            /// Macro `HandleResponse(m, disk)`, raftkv.tla:829
+            /// Macro `HandleResponse(m, disk)`, raftkv.tla:844
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -6643,7 +6767,7 @@ mod model {
             /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             ///
-            /// Macro `HandleStanding(theirs)`, raftkv.tla:842
+            /// Macro `HandleStanding(theirs)`, raftkv.tla:857
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -6678,7 +6802,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:851
+            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:866
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -6697,7 +6821,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, raftkv.tla:861
+            /// Macro `HandleMessage(m, disk)`, raftkv.tla:876
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -6833,7 +6957,7 @@ mod model {
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
             /// opinion of its disk.
             ///
-            /// Macro `Receive(envelope)`, raftkv.tla:893
+            /// Macro `Receive(envelope)`, raftkv.tla:908
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -6913,7 +7037,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, raftkv.tla:921
+            /// Macro `AnnounceRemovals(before)`, raftkv.tla:936
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -7058,11 +7182,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1190
+            /// `idle`, raftkv.tla:1215
             Idle,
-            /// `ask`, raftkv.tla:1196
+            /// `ask`, raftkv.tla:1221
             Ask,
-            /// `answer`, raftkv.tla:1200
+            /// `answer`, raftkv.tla:1225
             Answer,
             Done,
         }
@@ -7072,17 +7196,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1187
+            /// `number = 0`, raftkv.tla:1212
             pub number: i64,
-            /// `command`, raftkv.tla:1187
+            /// `command`, raftkv.tla:1212
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1187
+            /// `again = FALSE`, raftkv.tla:1212
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1187
+            /// `seen = 0`, raftkv.tla:1212
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1187
+            /// `tried = {}`, raftkv.tla:1212
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1188
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1213
             pub server: i64,
         }
 
@@ -7091,7 +7215,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1186
+        /// Archetype `Client`, raftkv.tla:1211
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7154,7 +7278,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1190
+            /// `idle`, raftkv.tla:1215
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7171,7 +7295,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1196
+            /// `ask`, raftkv.tla:1221
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7187,7 +7311,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1200
+            /// `answer`, raftkv.tla:1225
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -7374,7 +7498,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:257:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:265:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7403,7 +7527,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:265:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:273:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -7492,7 +7616,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:288:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:296:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7516,7 +7640,7 @@ mod model {
             ) -> rt::Step<rt::Seq<ReplyRecord>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:391:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:400:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -7745,7 +7869,6 @@ mod model {
                 value_2: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:329:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -7780,7 +7903,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:343:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:352:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -7944,7 +8067,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:361:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:370:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8012,7 +8135,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:380:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:389:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8076,7 +8199,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:430:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:439:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8100,7 +8223,7 @@ mod model {
             ) -> rt::Step<Request> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:295:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:303:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8157,7 +8280,7 @@ mod model {
                 value_2: ReplyRecord,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:416:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:425:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -8210,7 +8333,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:437:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:446:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8241,59 +8364,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1236
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1261
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1237
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1262
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1238
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1263
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1239
+            /// `history = <<>>`, raftkv.tla:1264
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1240
+            /// `timeouts = Timeouts`, raftkv.tla:1265
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1241
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1266
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1242
+            /// `heartbeats = Heartbeats`, raftkv.tla:1267
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1243
+            /// `impatience = Impatience`, raftkv.tla:1268
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1244
+            /// `crashes = Crashes`, raftkv.tla:1269
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1245
+            /// `changes = Changes`, raftkv.tla:1270
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1246
+            /// `transfers = Transfers`, raftkv.tla:1271
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1247
+            /// `checks = Checks`, raftkv.tla:1272
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1248
+            /// `losses = Losses`, raftkv.tla:1273
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1249
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1274
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1250
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1275
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1251
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1276
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1253
+            /// `identity` of `server`, raftkv.tla:1278
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1253
+            /// `term` of `server`, raftkv.tla:1278
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1253
+            /// `vote` of `server`, raftkv.tla:1278
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1253
+            /// `log` of `server`, raftkv.tla:1278
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1253
+            /// `snapshot` of `server`, raftkv.tla:1278
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1253
+            /// `held` of `server`, raftkv.tla:1278
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1253
+            /// `leader` of `server`, raftkv.tla:1278
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1253
+            /// `configuration` of `server`, raftkv.tla:1278
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1253
+            /// `settled` of `server`, raftkv.tla:1278
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1253
+            /// `machine` of `server`, raftkv.tla:1278
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 

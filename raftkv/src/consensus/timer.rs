@@ -110,9 +110,6 @@ impl MappingMacro for ElectionTimer {
     }
 }
 
-/// Signals a heartbeat: `true` for a regular one, and `false` for an early one.
-impl raft::Beat for Input<bool> {}
-
 /// Signals a request to transfer leadership. The model's `crash` and `loss` are bound to inputs that stay empty,
 /// because they only describe what can happen to the process.
 impl raft::Sometimes for Input<bool> {}

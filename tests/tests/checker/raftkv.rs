@@ -172,6 +172,14 @@ const FAULTS: &[Fault] = &[
         replacement: "match @@ (self :> commit)",
         violates: "HaltsAreJustified",
     },
+    Fault {
+        description: "group commit never releases its entries",
+        config: "batching",
+        constants: &[],
+        text: "change <= applied /\\ applied < Last(snapshot, log)",
+        replacement: "change <= applied",
+        violates: "EveryoneIsAnswered",
+    },
 ];
 
 /// Returns `true` if TLC takes a long time to find the bug.
@@ -272,6 +280,7 @@ fn lease_membership_and_liveness_configurations_hold() {
         "founding.cfg",
         "old-copy.cfg",
         "heartbeats.cfg",
+        "batching.cfg",
     ];
     for config in
         sample(["leases.cfg", "lease-transfer.cfg", "learners.cfg", "lost-disk.cfg"], 1).into_iter().chain(small)
