@@ -46,6 +46,8 @@ pub(crate) enum Placement {
 /// A running cluster of server processes.
 pub(crate) struct Cluster {
     system: System,
+    /// The raftkv binary, which is also the client.
+    program: PathBuf,
     servers: Vec<Child>,
     /// The client address of each server.
     endpoints: Vec<String>,
@@ -93,8 +95,10 @@ impl Drop for Cluster {
 }
 
 impl Cluster {
-    /// Starts the servers with empty data directories, and waits until the cluster answers a request.
-    pub(crate) fn start(system: System) -> Result<Self> {
+    /// Starts the servers with empty data directories, and waits until the cluster answers a request. raftkv
+    /// must have been built with the cargo profile `profile`.
+    pub(crate) fn start(system: System, profile: &str) -> Result<Self> {
+        let program = root().join("target").join(profile).join("raftkv");
         // Use `target`, so that both systems write to the same disk. The temporary directory may be on another device.
         let directory = root().join("target/compare-etcd").join(system.name());
         let _ = fs::remove_dir_all(&directory);
@@ -104,10 +108,10 @@ impl Cluster {
         let (as_etcd, own) = clients.split_at(SERVERS);
         let commands = match system {
             System::Etcd => etcd(&directory, peers, as_etcd),
-            System::RaftkvAsEtcd | System::Raftkv => raftkv(&directory, peers, own, as_etcd)?,
+            System::RaftkvAsEtcd | System::Raftkv => raftkv(&program, &directory, peers, own, as_etcd)?,
         };
         let endpoints = if system == System::Raftkv { own } else { as_etcd }.to_vec();
-        let mut cluster = Self { system, servers: Vec::new(), endpoints, directory };
+        let mut cluster = Self { system, program, servers: Vec::new(), endpoints, directory };
         for (number, mut command) in (1..).zip(commands) {
             let log = File::create(cluster.directory.join(format!("{number}.log")))?;
             command.stdout(log.try_clone()?).stderr(log);
@@ -133,7 +137,7 @@ impl Cluster {
             Placement::Spread => self.endpoints.join(","),
         };
         let protocol = self.system.protocol();
-        Ok(command(program(), &format!("bench --json --protocol {protocol} --endpoints {endpoints} {options}")))
+        Ok(command(&self.program, &format!("bench --json --protocol {protocol} --endpoints {endpoints} {options}")))
     }
 
     /// Runs `raftkv bench` against the cluster and returns its report.
@@ -179,7 +183,7 @@ impl Cluster {
                 (status, |server| server["Status"]["leader"] == server["Status"]["header"]["member_id"])
             }
             System::Raftkv => {
-                let status = command(program(), &format!("status --json {endpoints}"));
+                let status = command(&self.program, &format!("status --json {endpoints}"));
                 (status, |server| server["leader"] == server["server"])
             }
         };
@@ -194,10 +198,6 @@ fn cpu_time(process: u32) -> Result<f64> {
     let stat =
         fs::read_to_string(format!("/proc/{process}/stat")).context("measuring CPU time requires Linux's /proc")?;
     stat.split(' ').skip(UTIME_FIELD).take(2).map(|ticks| Ok(ticks.parse::<f64>()? * TICK_MICROS)).sum()
-}
-
-fn program() -> PathBuf {
-    root().join("target/release/raftkv")
 }
 
 fn report(output: &std::process::Output) -> Result<Report> {
@@ -231,7 +231,13 @@ fn etcd(directory: &Path, peers: &[String], clients: &[String]) -> Vec<Command> 
     peers.iter().zip(clients).enumerate().map(member).collect()
 }
 
-fn raftkv(directory: &Path, peers: &[String], clients: &[String], etcd: &[String]) -> Result<Vec<Command>> {
+fn raftkv(
+    program: &Path,
+    directory: &Path,
+    peers: &[String],
+    clients: &[String],
+    etcd: &[String],
+) -> Result<Vec<Command>> {
     let mut document = "data = \"data\"\n".to_owned();
     for ((peer, client), etcd) in peers.iter().zip(clients).zip(etcd) {
         write!(document, "[[server]]\npeers = \"{peer}\"\nclients = \"{client}\"\netcd = \"{etcd}\"\n")?;
@@ -239,7 +245,7 @@ fn raftkv(directory: &Path, peers: &[String], clients: &[String], etcd: &[String
     let config = directory.join("cluster.toml");
     fs::write(&config, document)?;
     let server = |id| {
-        let mut server = command(program(), &format!("server --id {id}"));
+        let mut server = command(program, &format!("server --id {id}"));
         server.arg("--config").arg(&config);
         server
     };

@@ -39,6 +39,12 @@ pub(crate) struct Arguments {
     /// The number of puts after which the servers' memory use is measured; 0 skips this measurement
     #[arg(long, value_name = "N", default_value_t = 1_000_000)]
     puts: u64,
+    /// The cargo profile with which raftkv is built
+    #[arg(long, default_value = "release", value_parser = ["release", "dist"])]
+    profile: String,
+    /// Run only the workloads whose names start with one of these words, such as `put,get`
+    #[arg(long, value_name = "WORDS", value_delimiter = ',')]
+    only: Vec<String>,
 }
 
 /// A row of the table. It has etcd's value and raftkv's, for each placement of the clients.
@@ -49,7 +55,7 @@ struct Row {
 
 /// Runs the benchmarks and prints the results as a Markdown table.
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
-    run(&mut cargo("build --release --package raftkv"))?;
+    run(&mut cargo(&format!("build --profile {} --package raftkv", arguments.profile)))?;
     let mut rounds = Vec::new();
     for round in 1..=arguments.rounds {
         eprintln!("round {round} of {}", arguments.rounds);
@@ -75,9 +81,12 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
 
 /// Runs one round of all measurements on new clusters.
 fn measure(arguments: &Arguments) -> Result<Vec<Row>> {
-    let start = || anyhow::Ok([Cluster::start(System::Etcd)?, Cluster::start(System::RaftkvAsEtcd)?]);
+    let profile = &arguments.profile;
+    let start = || anyhow::Ok([Cluster::start(System::Etcd, profile)?, Cluster::start(System::RaftkvAsEtcd, profile)?]);
+    let is_selected =
+        |name: &str| arguments.only.is_empty() || arguments.only.iter().any(|word| name.starts_with(word));
     let (mut clusters, mut rows) = (start()?, Vec::new());
-    for (name, options) in WORKLOADS {
+    for (name, options) in WORKLOADS.into_iter().filter(|(name, _)| is_selected(name)) {
         let options = format!("{options} --duration {}", arguments.seconds);
         let mut figures = Vec::new();
         for placement in [Placement::Leader, Placement::Spread] {

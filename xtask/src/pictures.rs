@@ -70,7 +70,7 @@ fn counterexample() -> Result<()> {
 fn latencies() -> Result<()> {
     run(&mut cargo("build --release --package raftkv"))?;
     let plot = format!("{DIRECTORY}/latencies.svg");
-    Cluster::start(System::Raftkv)?
+    Cluster::start(System::Raftkv, "release")?
         .bench(Placement::Spread, &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"))?;
     run(command("git", "status --short").arg(DIRECTORY))
 }
