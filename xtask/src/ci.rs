@@ -22,6 +22,8 @@ pub(crate) enum Step {
     Book,
     /// Run all tests, including those that compare models against TLC
     Tests,
+    /// Lint the run page's source and test the page in a browser, which needs Node.js and Chromium
+    Page,
     /// Check that the command compiles as users install it, that build scripts' dependencies compile without it, and
     /// that the crates can be packaged
     Light,
@@ -52,6 +54,7 @@ impl Step {
             Self::Docs => crate::compat::rustdoc::current(cargo("")).map(drop),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite { require_tlc: true, lint: false }.run(),
+            Self::Page => crate::page::Page::default().run(),
             Self::Light => light(),
             Self::Compat => crate::compat::check_api(cargo("")),
         }

@@ -15,7 +15,7 @@ use crate::repository::{built, cargo, command, root, run};
 const SIMULATION_TEST: &str = "--test checker a_failed_simulation_writes_a_page";
 
 /// The arguments of `cargo xtask page`.
-#[derive(Args)]
+#[derive(Args, Default)]
 pub(crate) struct Page {
     #[command(subcommand)]
     part: Option<Part>,
