@@ -210,7 +210,9 @@ Learned(snapshot, log, commit, index, term) ==
 \* entries. They then share one message and one fsync, and the replies to the earlier entries do not wait for that
 \* fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
 \* `Window` below 16 turns group commit off.
-IsFew(fresh) == Len(fresh) < Window \div 8
+IsFew(fresh) ==
+  /\ Len(fresh) < Window \div 8
+  /\ IF fresh = <<>> THEN TRUE ELSE fresh[Len(fresh)].end - fresh[1].end < WindowBytes \div 8
 IsHeldBack(snapshot, log, fresh, applied, change) ==
   IsFew(fresh) /\ change <= applied /\ applied < Last(snapshot, log)
 
@@ -573,7 +575,7 @@ ReadFor(machine, index, request) ==
     };
   }
 
-  \* Becomes a follower without a leader. A deposed leader persists the entries that it has already sent.
+  \* Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
   macro StepDown() {
     if (role = Leader) {
       election := TRUE;
@@ -776,7 +778,7 @@ ReadFor(machine, index, request) ==
       if (\/ next[m.from] <= snapshot.from
           \/ m.fits /\ match[m.from] < snapshot.from
           \/ /\ next[m.from] <= BatchEnd(snapshot, all, match[m.from], Last(snapshot, all), Window, WindowBytes)
-             /\ ~IsFew(fresh) \/ next[m.from] <= Last(snapshot, log)) {
+             /\ ~m.fits \/ ~IsFew(fresh) \/ next[m.from] <= Last(snapshot, log)) {
         Replicate({m.from});
       };
     };
@@ -1099,7 +1101,8 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
+          \* Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
+          \* them to each follower whose window has room.
           await fresh # <<>>;
           await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
           heartbeat := FALSE;
@@ -1438,8 +1441,8 @@ ReadFor(machine, index, request) ==
                                                           IF outgoing[peer].term = 0 THEN 0
                                                           ELSE Reached(state.match, peer))]])
 
-                      \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
-                      \* it has already sent.
+                      \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists its unstable
+                      \* entries, which it may have sent.
                       StepDown(state) ==
                         LET state2 == IF state.role = Leader THEN
                                         [state EXCEPT
@@ -1849,7 +1852,8 @@ ReadFor(machine, index, request) ==
                                            \/ /\ state3.next[m.from]
                                                  <= BatchEnd(state.snapshot, all, state3.match[m.from],
                                                              Last(state.snapshot, all), Window, WindowBytes)
-                                              /\ \/ ~IsFew(state.fresh)
+                                              /\ \/ ~m.fits
+                                                 \/ ~IsFew(state.fresh)
                                                  \/ state3.next[m.from] <= Last(state.snapshot, state.log)
                                         THEN
                                           Replicate(state3, {m.from})
@@ -2127,8 +2131,8 @@ ReadFor(machine, index, request) ==
           \* outcomes. A record holds the variables that the step assigns. Each statement or macro maps such
           \* a record to the next one, or to a set of records if it can choose or block.
           with (new \in
-                LET \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
-                    \* it has already sent.
+                LET \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists its unstable
+                    \* entries, which it may have sent.
                     StepDown(state) ==
                       LET state2 == IF state.role = Leader THEN
                                       [state EXCEPT
@@ -2516,7 +2520,8 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
+          \* Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
+          \* them to each follower whose window has room.
           await fresh # <<>>;
           await ~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index));
           with (all = log \o fresh;
@@ -2687,8 +2692,8 @@ ReadFor(machine, index, request) ==
                                                         IF outgoing[peer].term = 0 THEN 0
                                                         ELSE Reached(state.match, peer))]])
 
-                    \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists the entries that
-                    \* it has already sent.
+                    \* Macro StepDown: Becomes a follower without a leader. A deposed leader persists its unstable
+                    \* entries, which it may have sent.
                     StepDown(state) ==
                       LET state2 == IF state.role = Leader THEN
                                       [state EXCEPT

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x27c5_c0fb_d2b7_f142);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xc880_086d_5f7d_5182);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -448,7 +448,7 @@ mod model {
 
         /// The progress of the state machine: the index and term of the last applied entry, and the commit index.
         ///
-        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:228
+        /// `NoMark == [index |-> 0, term |-> 0, commit |-> 0]`, raftkv.tla:230
         pub fn no_mark(&self) -> Mark {
             Mark {
                 index: 0,
@@ -1130,7 +1130,7 @@ mod model {
 
         /// The snapshot adjusted for a log that starts after entry `from`.
         ///
-        /// `Behind`, raftkv.tla:221
+        /// `Behind`, raftkv.tla:223
         pub fn behind(
             &self,
             snapshot: Snapshot,
@@ -1198,9 +1198,17 @@ mod model {
         /// fsync. Nothing is held back before the index `change` is applied, because that entry may change the quorum. A
         /// `Window` below 16 turns group commit off.
         ///
-        /// `IsFew(fresh) == Len(fresh) < Window \div 8`, raftkv.tla:213
+        /// `IsFew`, raftkv.tla:213
         pub fn is_few(&self, fresh: &rt::Seq<Entry>) -> rt::Eval<bool> {
-            Ok(rt::len(fresh) < rt::divide(self.window, 8)?)
+            Ok(
+                rt::len(fresh) < rt::divide(self.window, 8)?
+                    && (if fresh.is_empty() {
+                        true
+                    } else {
+                        rt::subtract(fresh.at(rt::len(fresh))?.end, fresh.at(1)?.end)?
+                            < rt::divide(self.window_bytes, 8)?
+                    }),
+            )
         }
 
         /// The configuration after an operator's `order`.
@@ -1270,7 +1278,7 @@ mod model {
             )
         }
 
-        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:233
+        /// `IsWrite(submission) == ~submission.request.command.reads`, raftkv.tla:235
         pub fn is_write(&self, submission: &Submission) -> bool {
             !submission.request.command.reads
         }
@@ -1278,12 +1286,12 @@ mod model {
         /// A request in a batch. A follower `forwards` it, or else redirects its client. Its `end` is the total size of the
         /// batch's writes up to it.
         ///
-        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:232
+        /// `IsRead(submission) == submission.request.command.reads`, raftkv.tla:234
         pub fn is_read(&self, submission: &Submission) -> bool {
             submission.request.command.reads
         }
 
-        /// `IsHeldBack`, raftkv.tla:214
+        /// `IsHeldBack`, raftkv.tla:216
         pub fn is_held_back(
             &self,
             snapshot: &Snapshot,
@@ -1334,19 +1342,19 @@ mod model {
             )
         }
 
-        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:234
+        /// `IsForwarded(submission) == submission.forwards`, raftkv.tla:236
         pub fn is_forwarded(&self, submission: &Submission) -> bool {
             submission.forwards
         }
 
-        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:235
+        /// `IsRedirected(submission) == ~submission.forwards`, raftkv.tla:237
         pub fn is_redirected(&self, submission: &Submission) -> bool {
             !submission.forwards
         }
 
         /// Replies to clients: a redirect to the leader, the outcome of an applied command, or the result of a read.
         ///
-        /// `RedirectFor`, raftkv.tla:238
+        /// `RedirectFor`, raftkv.tla:240
         pub fn redirect_for(&self, request: &Request, leader: i64) -> ReplyRecord {
             ReplyRecord::Redirect {
                 client: request.client,
@@ -2734,7 +2742,7 @@ mod model {
             }
         }
 
-        /// `AnswerFor`, raftkv.tla:241
+        /// `AnswerFor`, raftkv.tla:243
         pub fn answer_for(
             &self,
             machine: &Machine,
@@ -2775,7 +2783,7 @@ mod model {
             )
         }
 
-        /// `ReadFor`, raftkv.tla:248
+        /// `ReadFor`, raftkv.tla:250
         pub fn read_for(
             &self,
             machine: Machine,
@@ -2790,7 +2798,7 @@ mod model {
             })
         }
 
-        /// `NoSnapshot`, raftkv.tla:217
+        /// `NoSnapshot`, raftkv.tla:219
         pub fn no_snapshot(&self) -> rt::Eval<Snapshot> {
             Ok(Snapshot {
                 index: 0,
@@ -3926,7 +3934,7 @@ mod model {
 
     /// The receiving side of the network: one FIFO link per sender, on which later messages may overtake a snapshot.
     ///
-    /// Mapping macro `Inbox`, raftkv.tla:255. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Inbox`, raftkv.tla:257. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Inbox`",
         label = "the parameter is mapped via `Inbox`",
@@ -3937,7 +3945,7 @@ mod model {
     /// The sending side of the network. A write maps each recipient to its message. A full link drops the message, and
     /// with `Lossy` any link may.
     ///
-    /// Mapping macro `Post`, raftkv.tla:271. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Post`, raftkv.tla:273. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Post`",
         label = "the parameter is mapped via `Post`",
@@ -3947,7 +3955,7 @@ mod model {
 
     /// The receiving side of a server's queue of client requests. A read takes all of them as a batch. Each has size 1.
     ///
-    /// Mapping macro `Submitted`, raftkv.tla:287. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Submitted`, raftkv.tla:289. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Submitted`",
         label = "the parameter is mapped via `Submitted`",
@@ -3957,7 +3965,7 @@ mod model {
 
     /// The sending side of that queue. A request may be lost.
     ///
-    /// Mapping macro `Queued`, raftkv.tla:301. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Queued`, raftkv.tla:303. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Queued`",
         label = "the parameter is mapped via `Queued`",
@@ -3968,7 +3976,7 @@ mod model {
     /// An event that can occur at any time, such as a timeout or a crash. The variable bounds its occurrences for the
     /// checker. A write restarts the timer in a deployment, and has no effect in the model.
     ///
-    /// Mapping macro `Sometimes`, raftkv.tla:316. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Sometimes`, raftkv.tla:318. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Sometimes`",
         label = "the parameter is mapped via `Sometimes`",
@@ -3979,7 +3987,7 @@ mod model {
     /// An event like those of `Sometimes`: a heartbeat, which is regular (TRUE) or early (FALSE). In a deployment, a write
     /// schedules (TRUE) or cancels (FALSE) an early one.
     ///
-    /// Mapping macro `Beat`, raftkv.tla:329. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Beat`, raftkv.tla:331. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Beat`",
         label = "the parameter is mapped via `Beat`",
@@ -3989,7 +3997,7 @@ mod model {
 
     /// An operator's request to change the membership or the leader.
     ///
-    /// Mapping macro `Wanted`, raftkv.tla:343. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Wanted`, raftkv.tla:345. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Wanted`",
         label = "the parameter is mapped via `Wanted`",
@@ -4000,7 +4008,7 @@ mod model {
     /// The source of a new identity for an empty disk, and of the initial configuration. The variable counts the disks
     /// that each server has had.
     ///
-    /// Mapping macro `Origin`, raftkv.tla:358. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Origin`, raftkv.tla:360. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Origin`",
         label = "the parameter is mapped via `Origin`",
@@ -4010,7 +4018,7 @@ mod model {
 
     /// A server's record of its progress. It is written without waiting for the disk, so a crash may lose it.
     ///
-    /// Mapping macro `Marked`, raftkv.tla:375. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Marked`, raftkv.tla:377. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Marked`",
         label = "the parameter is mapped via `Marked`",
@@ -4020,7 +4028,7 @@ mod model {
 
     /// The reason for which each server has halted.
     ///
-    /// Mapping macro `Reported`, raftkv.tla:387. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reported`, raftkv.tla:389. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reported`",
         label = "the parameter is mapped via `Reported`",
@@ -4031,7 +4039,7 @@ mod model {
     /// The sending side of the replies to clients. A write is a batch of replies, of which each client gets at most its
     /// last. The batch may be lost.
     ///
-    /// Mapping macro `Told`, raftkv.tla:398. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Told`, raftkv.tla:400. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Told`",
         label = "the parameter is mapped via `Told`",
@@ -4041,7 +4049,7 @@ mod model {
 
     /// The receiving side of one client's replies.
     ///
-    /// Mapping macro `Reply`, raftkv.tla:416. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Reply`, raftkv.tla:418. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Reply`",
         label = "the parameter is mapped via `Reply`",
@@ -4051,7 +4059,7 @@ mod model {
 
     /// The application's next command. Each read appends an invocation to the history that `Linearizable` checks.
     ///
-    /// Mapping macro `Asked`, raftkv.tla:430. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Asked`, raftkv.tla:432. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Asked`",
         label = "the parameter is mapped via `Asked`",
@@ -4061,7 +4069,7 @@ mod model {
 
     /// The result for the application. Each write appends a response to the history.
     ///
-    /// Mapping macro `Answered`, raftkv.tla:444. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Answered`, raftkv.tla:446. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Answered`",
         label = "the parameter is mapped via `Answered`",
@@ -4072,7 +4080,7 @@ mod model {
     /// The follower's side of a read lease. A write promises the given leader not to vote or campaign for a while. A read
     /// yields TRUE if all promises have expired, which can happen at any time. Promises survive a crash.
     ///
-    /// Mapping macro `Promise`, raftkv.tla:456. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promise`, raftkv.tla:458. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promise`",
         label = "the parameter is mapped via `Promise`",
@@ -4083,7 +4091,7 @@ mod model {
     /// The leader's side of a read lease: a read yields some of the servers whose promises to this leader still hold. This
     /// is the model's only assumption about clocks: a leader never relies on a promise after it has expired.
     ///
-    /// Mapping macro `Promised`, raftkv.tla:473. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Promised`, raftkv.tla:475. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Promised`",
         label = "the parameter is mapped via `Promised`",
@@ -4097,11 +4105,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, raftkv.tla:1013
+            /// `start`, raftkv.tla:1015
             Start,
-            /// `serve`, raftkv.tla:1033
+            /// `serve`, raftkv.tla:1035
             Serve,
-            /// `leave`, raftkv.tla:1203
+            /// `leave`, raftkv.tla:1206
             Leave,
             Done,
         }
@@ -4111,68 +4119,68 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `role = Follower`, raftkv.tla:979
+            /// `role = Follower`, raftkv.tla:981
             pub role: Role,
             /// The term for which this server is collecting votes: `term` + 1 during a pre-vote, and otherwise `term`.
             ///
-            /// `ballot = 0`, raftkv.tla:981
+            /// `ballot = 0`, raftkv.tla:983
             pub ballot: i64,
             /// The disk of each server that has granted its vote.
             ///
-            /// `votes = NoneReached`, raftkv.tla:983
+            /// `votes = NoneReached`, raftkv.tla:985
             pub votes: rt::Function<i64, i64>,
             /// Leader only: the unstable entries, which follow `log` and may have been sent but are not yet on the leader's
             /// disk.
             ///
-            /// `fresh = <<>>`, raftkv.tla:986
+            /// `fresh = <<>>`, raftkv.tla:988
             pub fresh: rt::Seq<Entry>,
             /// Leader only: nextIndex and matchIndex of each other member.
             ///
-            /// `next = NoneReached`, raftkv.tla:988
+            /// `next = NoneReached`, raftkv.tla:990
             pub next: rt::Function<i64, i64>,
-            /// `match = NoneReached`, raftkv.tla:989
+            /// `match = NoneReached`, raftkv.tla:991
             pub r#match: rt::Function<i64, i64>,
             /// Leader only: the index of the entry that began this term.
             ///
-            /// `first = 0`, raftkv.tla:991
+            /// `first = 0`, raftkv.tla:993
             pub first: i64,
             /// Leader only: the current heartbeat round, and the latest round that each follower has acknowledged.
             ///
-            /// `round = 0`, raftkv.tla:993
+            /// `round = 0`, raftkv.tla:995
             pub round: i64,
-            /// `heard = NoneReached`, raftkv.tla:994
+            /// `heard = NoneReached`, raftkv.tla:996
             pub heard: rt::Function<i64, i64>,
             /// Leader only: the round of the latest retransmission to each follower.
             ///
-            /// `resent = NoneReached`, raftkv.tla:996
+            /// `resent = NoneReached`, raftkv.tla:998
             pub resent: rt::Function<i64, i64>,
             /// Leader only: the members that have responded since the last quorum check, and those that have not responded since
             /// the check before it.
             ///
-            /// `active = {}`, raftkv.tla:999
+            /// `active = {}`, raftkv.tla:1001
             pub active: rt::Set<i64>,
-            /// `silent = {}`, raftkv.tla:1000
+            /// `silent = {}`, raftkv.tla:1002
             pub silent: rt::Set<i64>,
             /// Leader only: the target of the current leadership transfer. `handing` is TRUE once a target has been told to
             /// start an election, after which the lease must not be used.
             ///
-            /// `heir = Nobody`, raftkv.tla:1003
+            /// `heir = Nobody`, raftkv.tla:1005
             pub heir: i64,
-            /// `handing = FALSE`, raftkv.tla:1004
+            /// `handing = FALSE`, raftkv.tla:1006
             pub handing: bool,
             /// Pending batches of reads, each with the round that confirms it, its read index (`from`) and its `origin`.
             ///
-            /// `reads = <<>>`, raftkv.tla:1006
+            /// `reads = <<>>`, raftkv.tla:1008
             pub reads: rt::Seq<Read>,
             /// The servers whose last message came from another cluster.
             ///
-            /// `strangers = {}`, raftkv.tla:1008
+            /// `strangers = {}`, raftkv.tla:1010
             pub strangers: rt::Set<i64>,
             /// commitIndex and lastApplied.
             ///
-            /// `commit = 0`, raftkv.tla:1010
+            /// `commit = 0`, raftkv.tla:1012
             pub commit: i64,
-            /// `applied = 0`, raftkv.tla:1011
+            /// `applied = 0`, raftkv.tla:1013
             pub applied: i64,
         }
 
@@ -4181,7 +4189,7 @@ mod model {
         /// surrounding program can read them. `configuration` is the last one in the log, which is in effect even if it is not
         /// committed, and `settled` is the last one that is applied.
         ///
-        /// Archetype `Server`, raftkv.tla:950
+        /// Archetype `Server`, raftkv.tla:952
         pub struct Server {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -4361,7 +4369,7 @@ mod model {
                 })
             }
 
-            /// `start`, raftkv.tla:1013
+            /// `start`, raftkv.tla:1015
             //   role := Follower || leader := Nobody || ballot := 0 || votes := NoneReached || strangers := {};
             //   fresh := <<>> || reads := <<>> || handing := FALSE || heir := Nobody || active := {} || silent := {};
             //   next := NoneReached || match := NoneReached || heard := NoneReached || resent := NoneReached;
@@ -4449,7 +4457,7 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// `serve`, raftkv.tla:1033
+            /// `serve`, raftkv.tla:1035
             fn serve(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 if self.state.role != Role::Halted {
                     match section
@@ -4494,7 +4502,7 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1203
+            /// `leave`, raftkv.tla:1206
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
@@ -4504,7 +4512,7 @@ mod model {
 
             /// Handle one message from another server.
             ///
-            /// A branch of `serve`, raftkv.tla:1035
+            /// A branch of `serve`, raftkv.tla:1037
             fn handle_one_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -4517,7 +4525,7 @@ mod model {
             /// Election timeout: forget the leader, once any lease promise has expired. A voter then starts a pre-vote or an
             /// election. So does a voter whose removal is not yet committed, because no other log may be good enough.
             ///
-            /// A branch of `serve`, raftkv.tla:1040
+            /// A branch of `serve`, raftkv.tla:1042
             fn election_timeout(
                 &mut self,
                 section: &mut rt::Section,
@@ -4552,7 +4560,7 @@ mod model {
 
             /// Check the quorum: step down unless one has responded since the last check. Abandon any transfer.
             ///
-            /// A branch of `serve`, raftkv.tla:1061
+            /// A branch of `serve`, raftkv.tla:1063
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section.wait_for(self.state.role == Role::Leader)?;
                 let quorum = self.quorum.read(section, &())?;
@@ -4581,7 +4589,7 @@ mod model {
 
             /// Send a heartbeat. A regular one also records how far each member's disk has come.
             ///
-            /// A branch of `serve`, raftkv.tla:1071
+            /// A branch of `serve`, raftkv.tla:1073
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 section.wait_for(self.state.role == Role::Leader)?;
                 let regular = self.heartbeat.read(section, &())?;
@@ -4612,7 +4620,7 @@ mod model {
 
             /// Greet the other members while there is no leader.
             ///
-            /// A branch of `serve`, raftkv.tla:1083
+            /// A branch of `serve`, raftkv.tla:1085
             fn greet_other_members_while_there(
                 &mut self,
                 section: &mut rt::Section,
@@ -4639,7 +4647,7 @@ mod model {
 
             /// Handle all queued client requests.
             ///
-            /// A branch of `serve`, raftkv.tla:1091
+            /// A branch of `serve`, raftkv.tla:1093
             fn handle_all_queued_client_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -4656,9 +4664,10 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Persist the leader's unstable entries, in parallel with their replication. Send them first if that is due.
+            /// Persist the leader's unstable entries, in parallel with their replication. With group commit, first send
+            /// them to each follower whose window has room.
             ///
-            /// A branch of `serve`, raftkv.tla:1101
+            /// A branch of `serve`, raftkv.tla:1103
             fn persist_leader_unstable_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4728,7 +4737,7 @@ mod model {
 
             /// Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
             ///
-            /// A branch of `serve`, raftkv.tla:1117
+            /// A branch of `serve`, raftkv.tla:1120
             fn apply_batch_of_committed_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -4834,7 +4843,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1141
+            /// A branch of `serve`, raftkv.tla:1144
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4892,7 +4901,7 @@ mod model {
             /// Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
             /// written in one record, which delays all requests behind it.
             ///
-            /// A branch of `serve`, raftkv.tla:1157
+            /// A branch of `serve`, raftkv.tla:1160
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4960,7 +4969,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1171
+            /// A branch of `serve`, raftkv.tla:1174
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -4993,7 +5002,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1181
+            /// A branch of `serve`, raftkv.tla:1184
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -5020,7 +5029,7 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1186
+            /// A branch of `serve`, raftkv.tla:1189
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
@@ -5032,7 +5041,7 @@ mod model {
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1190
+            /// A branch of `serve`, raftkv.tla:1193
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
                 section.wait_for(loss)?;
@@ -5069,7 +5078,7 @@ mod model {
             /// also says what this server knows about the recipient: its disk, and an index that this disk has held. That index
             /// is committed, or was acknowledged in the message's term. A greeting and its response have no term.
             ///
-            /// Macro `Send(messages)`, raftkv.tla:487
+            /// Macro `Send(messages)`, raftkv.tla:489
             fn send(
                 &mut self,
                 section: &mut rt::Section,
@@ -5118,7 +5127,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:501
+            /// Macro `Replicate(to)`, raftkv.tla:503
             fn replicate(
                 &mut self,
                 section: &mut rt::Section,
@@ -5227,7 +5236,7 @@ mod model {
             /// heartbeat. A server that needs compacted entries gets the snapshot instead. `next` advances without waiting for a
             /// response (pipelining).
             ///
-            /// Macro `Replicate(to)`, raftkv.tla:501
+            /// Macro `Replicate(to)`, raftkv.tla:503
             fn replicate_2(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -5331,7 +5340,7 @@ mod model {
             /// Starts a new heartbeat round. Messages carry the round number and responses echo it, so the leader can tell that a
             /// response is to a message sent after this point.
             ///
-            /// Macro `BeginRound()`, raftkv.tla:520
+            /// Macro `BeginRound()`, raftkv.tla:522
             fn begin_round(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.round = rt::add(self.state.round, 1)?;
                 if self.constants.lease_reads {
@@ -5347,7 +5356,7 @@ mod model {
             /// Requests votes: a pre-vote if `ballot` is greater than `term`, and a real election if they are equal. `wanted`,
             /// sent as `inSpite`, marks an election for a leadership transfer, which overrides lease promises.
             ///
-            /// Macro `AskForVotes(wanted)`, raftkv.tla:529
+            /// Macro `AskForVotes(wanted)`, raftkv.tla:531
             fn ask_for_votes(
                 &mut self,
                 section: &mut rt::Section,
@@ -5385,7 +5394,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `StartElection(wanted)`, raftkv.tla:536
+            /// Macro `StartElection(wanted)`, raftkv.tla:538
             fn start_election(
                 &mut self,
                 section: &mut rt::Section,
@@ -5404,7 +5413,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:546
+            /// Macro `AppendChange(change)`, raftkv.tla:548
             fn append_change(
                 &mut self,
                 section: &mut rt::Section,
@@ -5478,7 +5487,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:546
+            /// Macro `AppendChange(change)`, raftkv.tla:548
             fn append_change_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -5567,7 +5576,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:546
+            /// Macro `AppendChange(change)`, raftkv.tla:548
             fn append_change_3(
                 &mut self,
                 section: &mut rt::Section,
@@ -5661,7 +5670,7 @@ mod model {
 
             /// Appends an entry without a request, which holds `change`. A new configuration takes effect at once.
             ///
-            /// Macro `AppendChange(change)`, raftkv.tla:546
+            /// Macro `AppendChange(change)`, raftkv.tla:548
             fn append_change_4(
                 &mut self,
                 section: &mut rt::Section,
@@ -5744,7 +5753,7 @@ mod model {
             /// Becomes the leader and appends an entry, whose commit also commits the entries of earlier terms. The first leader
             /// uses this entry to give the cluster its identity, and to bind the members that have elected it.
             ///
-            /// Macro `Lead()`, raftkv.tla:565
+            /// Macro `Lead()`, raftkv.tla:567
             fn lead(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 self.state.role = Role::Leader;
                 self.leader.write(section, &(), self.id)?;
@@ -5781,9 +5790,9 @@ mod model {
                 Ok(())
             }
 
-            /// Becomes a follower without a leader. A deposed leader persists the entries that it has already sent.
+            /// Becomes a follower without a leader. A deposed leader persists its unstable entries, which it may have sent.
             ///
-            /// Macro `StepDown()`, raftkv.tla:577
+            /// Macro `StepDown()`, raftkv.tla:579
             fn step_down(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 if self.state.role == Role::Leader {
                     self.election.write(section, &(), true)?;
@@ -5807,7 +5816,7 @@ mod model {
 
             /// Steps down to follower in a newer term.
             ///
-            /// Macro `Join(newer)`, raftkv.tla:590
+            /// Macro `Join(newer)`, raftkv.tla:592
             fn join(&mut self, section: &mut rt::Section, newer: i64) -> rt::Step<()> {
                 self.term.write(section, &(), newer)?;
                 self.vote.write(section, &(), NOBODY)?;
@@ -5815,7 +5824,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `Halt(reason)`, raftkv.tla:596
+            /// Macro `Halt(reason)`, raftkv.tla:598
             fn halt(
                 &mut self,
                 section: &mut rt::Section,
@@ -5832,7 +5841,7 @@ mod model {
             /// entries. Only an entry of the current term is committed by counting replicas, because an election could still
             /// overwrite an entry of an earlier term (figure 8 of the paper).
             ///
-            /// Macro `Commit()`, raftkv.tla:606
+            /// Macro `Commit()`, raftkv.tla:608
             fn commit(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -5860,7 +5869,7 @@ mod model {
             /// Grants a vote or pre-vote if the candidate's log is up to date and no lease promise forbids it. A pre-vote changes
             /// no persistent state, and is granted only by a server that knows of no leader.
             ///
-            /// Macro `HandleRequestVote(m)`, raftkv.tla:617
+            /// Macro `HandleRequestVote(m)`, raftkv.tla:619
             fn handle_request_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -5912,7 +5921,7 @@ mod model {
             /// Counts a vote or pre-vote. The comparison of terms keeps a pre-vote, granted in the previous term, from being
             /// counted as a vote.
             ///
-            /// Macro `HandleVote(m, disk)`, raftkv.tla:637
+            /// Macro `HandleVote(m, disk)`, raftkv.tla:639
             fn handle_vote(
                 &mut self,
                 section: &mut rt::Section,
@@ -5950,7 +5959,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `FollowLeader(m)`, raftkv.tla:650
+            /// Macro `FollowLeader(m)`, raftkv.tla:652
             fn follow_leader(
                 &mut self,
                 section: &mut rt::Section,
@@ -5970,7 +5979,7 @@ mod model {
 
             /// Records the committed index that each member's disk is known to have held, so that an old copy can be recognized.
             ///
-            /// Macro `Witness(indices)`, raftkv.tla:662
+            /// Macro `Witness(indices)`, raftkv.tla:664
             fn witness(
                 &mut self,
                 section: &mut rt::Section,
@@ -6005,7 +6014,7 @@ mod model {
             /// is a hint: the leader should resume after that entry. A round of an earlier term is not echoed, because the same
             /// server may lead the current term.
             ///
-            /// Macro `HandleAppendEntries(m)`, raftkv.tla:673
+            /// Macro `HandleAppendEntries(m)`, raftkv.tla:675
             fn handle_append_entries(
                 &mut self,
                 section: &mut rt::Section,
@@ -6100,7 +6109,7 @@ mod model {
                 Ok(())
             }
 
-            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:699
+            /// Macro `HandleInstallSnapshot(m)`, raftkv.tla:701
             fn handle_install_snapshot(
                 &mut self,
                 section: &mut rt::Section,
@@ -6166,7 +6175,7 @@ mod model {
 
             /// Tells the target of a leadership transfer to start an election, once its log is complete.
             ///
-            /// Macro `OfferLeadership()`, raftkv.tla:721
+            /// Macro `OfferLeadership()`, raftkv.tla:723
             fn offer_leadership(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
@@ -6191,7 +6200,7 @@ mod model {
 
             /// Begins a leadership transfer. The leader takes no requests until its next quorum check, so that `to` catches up.
             ///
-            /// Macro `HandOver(to)`, raftkv.tla:729
+            /// Macro `HandOver(to)`, raftkv.tla:731
             fn hand_over(&mut self, section: &mut rt::Section, to: i64) -> rt::Step<()> {
                 self.state.heir = to;
                 self.quorum.write(section, &(), true)?;
@@ -6203,7 +6212,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:738
+            /// Macro `HandleOrder(order)`, raftkv.tla:740
             fn handle_order(
                 &mut self,
                 section: &mut rt::Section,
@@ -6276,7 +6285,7 @@ mod model {
             /// current term are committed, so that the voters of any two leaders differ by at most one server. A learner becomes a
             /// voter only when it has caught up, and a voter is removed only if a quorum of the others responds.
             ///
-            /// Macro `HandleOrder(order)`, raftkv.tla:738
+            /// Macro `HandleOrder(order)`, raftkv.tla:740
             fn handle_order_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6340,7 +6349,7 @@ mod model {
             /// earlier rounds. Links are FIFO, so only a rejection from that round or a later one means that the retransmission
             /// failed.
             ///
-            /// Macro `HandleAppended(m)`, raftkv.tla:761
+            /// Macro `HandleAppended(m)`, raftkv.tla:763
             fn handle_appended(
                 &mut self,
                 section: &mut rt::Section,
@@ -6412,7 +6421,7 @@ mod model {
                                     )?
                             }
                         })
-                        && (!self.constants.is_few(&self.state.fresh)?
+                        && (!m_fits || !self.constants.is_few(&self.state.fresh)?
                             || *self.state.next.at(&m_from)?
                                 <= self.constants.last(&snapshot, &log)?))
                 {
@@ -6434,7 +6443,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:793
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:795
             fn handle_requests(
                 &mut self,
                 section: &mut rt::Section,
@@ -6544,7 +6553,7 @@ mod model {
             /// ReadIndex protocol: they wait until a quorum confirms a new heartbeat round. `leads` means that the leader holds a
             /// lease, so no other leader can have committed anything and no round is needed.
             ///
-            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:793
+            /// Macro `HandleRequests(batch, origin)`, raftkv.tla:795
             fn handle_requests_2(
                 &mut self,
                 section: &mut rt::Section,
@@ -6653,7 +6662,7 @@ mod model {
             /// Passes a follower's batch of client requests on to the leader, or redirects their clients. Without a leader the
             /// requests are dropped, and their clients retry.
             ///
-            /// Macro `PassOn(batch)`, raftkv.tla:820
+            /// Macro `PassOn(batch)`, raftkv.tla:822
             fn pass_on(
                 &mut self,
                 section: &mut rt::Section,
@@ -6703,7 +6712,7 @@ mod model {
             /// Handles the leader's commit index, which is also the read index of the forwarded reads that come with it. The reads
             /// make the round trip so that a restarted follower cannot take the index for that of later reads.
             ///
-            /// Macro `HandleCommitted(m)`, raftkv.tla:833
+            /// Macro `HandleCommitted(m)`, raftkv.tla:835
             fn handle_committed(
                 &mut self,
                 section: &mut rt::Section,
@@ -6735,7 +6744,7 @@ mod model {
             /// Binds a member to a disk that responds, and ignores any other disk. Binding waits like any change of the
             /// configuration, so that no two leaders can rely on different disks of one member.
             ///
-            /// Macro `HandleResponse(m, disk)`, raftkv.tla:844
+            /// Macro `HandleResponse(m, disk)`, raftkv.tla:846
             fn handle_response(
                 &mut self,
                 section: &mut rt::Section,
@@ -6767,7 +6776,7 @@ mod model {
             /// Halts if a peer has applied this server's removal. A server does not halt when it applies its own removal, because
             /// a later entry may add it again. A new server that a running cluster has yet to add must not found another one.
             ///
-            /// Macro `HandleStanding(theirs)`, raftkv.tla:857
+            /// Macro `HandleStanding(theirs)`, raftkv.tla:859
             fn handle_standing(
                 &mut self,
                 section: &mut rt::Section,
@@ -6802,7 +6811,7 @@ mod model {
 
             /// Starts an election for a leadership transfer. The heir of a removed leader may be the only voter.
             ///
-            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:866
+            /// Macro `HandleTimeoutNow(m)`, raftkv.tla:868
             fn handle_timeout_now(
                 &mut self,
                 section: &mut rt::Section,
@@ -6821,7 +6830,7 @@ mod model {
 
             /// Handles a message from a server of this cluster, whose disk is `disk`.
             ///
-            /// Macro `HandleMessage(m, disk)`, raftkv.tla:876
+            /// Macro `HandleMessage(m, disk)`, raftkv.tla:878
             fn handle_message(
                 &mut self,
                 section: &mut rt::Section,
@@ -6957,7 +6966,7 @@ mod model {
             /// learned that this member was added again with a new disk, so a server that a leader has accepted ignores the peer's
             /// opinion of its disk.
             ///
-            /// Macro `Receive(envelope)`, raftkv.tla:908
+            /// Macro `Receive(envelope)`, raftkv.tla:910
             fn receive(
                 &mut self,
                 section: &mut rt::Section,
@@ -7037,7 +7046,7 @@ mod model {
 
             /// Acts on an applied configuration: tells the removed members, and hands over if the leader itself is one of them.
             ///
-            /// Macro `AnnounceRemovals(before)`, raftkv.tla:936
+            /// Macro `AnnounceRemovals(before)`, raftkv.tla:938
             fn announce_removals(
                 &mut self,
                 section: &mut rt::Section,
@@ -7182,11 +7191,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1215
+            /// `idle`, raftkv.tla:1218
             Idle,
-            /// `ask`, raftkv.tla:1221
+            /// `ask`, raftkv.tla:1224
             Ask,
-            /// `answer`, raftkv.tla:1225
+            /// `answer`, raftkv.tla:1228
             Answer,
             Done,
         }
@@ -7196,17 +7205,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1212
+            /// `number = 0`, raftkv.tla:1215
             pub number: i64,
-            /// `command`, raftkv.tla:1212
+            /// `command`, raftkv.tla:1215
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1212
+            /// `again = FALSE`, raftkv.tla:1215
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1212
+            /// `seen = 0`, raftkv.tla:1215
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1212
+            /// `tried = {}`, raftkv.tla:1215
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1213
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1216
             pub server: i64,
         }
 
@@ -7215,7 +7224,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1211
+        /// Archetype `Client`, raftkv.tla:1214
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7278,7 +7287,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1215
+            /// `idle`, raftkv.tla:1218
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7295,7 +7304,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1221
+            /// `ask`, raftkv.tla:1224
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7311,7 +7320,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1225
+            /// `answer`, raftkv.tla:1228
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -7498,7 +7507,7 @@ mod model {
                 value_2: Envelope,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:265:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:267:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7527,7 +7536,7 @@ mod model {
             ) -> rt::Step<rt::Function<i64, Envelope>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:273:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:275:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -7616,7 +7625,7 @@ mod model {
                 value_2: rt::Seq<Submission>,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:296:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:298:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -7640,7 +7649,7 @@ mod model {
             ) -> rt::Step<rt::Seq<ReplyRecord>> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:400:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:402:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -7903,7 +7912,7 @@ mod model {
                 value_2: Order,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:352:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:354:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8067,7 +8076,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:370:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:372:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8135,7 +8144,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:389:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:391:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8199,7 +8208,7 @@ mod model {
             ) -> rt::Step<()> {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:439:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:441:14")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -8223,7 +8232,7 @@ mod model {
             ) -> rt::Step<Request> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:303:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:305:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8280,7 +8289,7 @@ mod model {
                 value_2: ReplyRecord,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "raftkv.tla:425:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:427:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -8333,7 +8342,7 @@ mod model {
                 let process = <i64 as rt::Data>::from_value(section.process())?;
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "raftkv.tla:446:14")?;
+                section.assert(false, "FALSE", "raftkv.tla:448:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -8364,59 +8373,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1261
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1264
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1262
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1265
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1263
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1266
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1264
+            /// `history = <<>>`, raftkv.tla:1267
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1265
+            /// `timeouts = Timeouts`, raftkv.tla:1268
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1266
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1269
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1267
+            /// `heartbeats = Heartbeats`, raftkv.tla:1270
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1268
+            /// `impatience = Impatience`, raftkv.tla:1271
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1269
+            /// `crashes = Crashes`, raftkv.tla:1272
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1270
+            /// `changes = Changes`, raftkv.tla:1273
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1271
+            /// `transfers = Transfers`, raftkv.tla:1274
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1272
+            /// `checks = Checks`, raftkv.tla:1275
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1273
+            /// `losses = Losses`, raftkv.tla:1276
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1274
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1277
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1275
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1278
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1276
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1279
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1278
+            /// `identity` of `server`, raftkv.tla:1281
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1278
+            /// `term` of `server`, raftkv.tla:1281
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1278
+            /// `vote` of `server`, raftkv.tla:1281
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1278
+            /// `log` of `server`, raftkv.tla:1281
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1278
+            /// `snapshot` of `server`, raftkv.tla:1281
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1278
+            /// `held` of `server`, raftkv.tla:1281
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1278
+            /// `leader` of `server`, raftkv.tla:1281
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1278
+            /// `configuration` of `server`, raftkv.tla:1281
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1278
+            /// `settled` of `server`, raftkv.tla:1281
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1278
+            /// `machine` of `server`, raftkv.tla:1281
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 

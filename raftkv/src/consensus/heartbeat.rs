@@ -1,4 +1,4 @@
-//! The model's `heartbeat`, and the early heartbeat that bounds the time for which the leader holds back a batch.
+//! The model's `heartbeat`, and the early heartbeat that sends the entries which the leader holds back.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use tokio::time::Instant;
 
 use crate::raft;
 
-/// The longest time for which new entries wait for the commit of earlier ones. Over slower links, the leader pipelines
-/// one batch in each such interval.
+/// The time after which the leader sends held-back entries, although earlier ones are uncommitted. Over slower links,
+/// it thus pipelines one batch in each such interval.
 const MAX_LINGER: Duration = Duration::from_millis(4);
 
 /// The source of heartbeats. A read returns `true` for a regular one, and `false` for an early one. Writing `true`

@@ -186,7 +186,15 @@ const FAULTS: &[Fault] = &[
 fn is_long(fault: &Fault) -> bool {
     !matches!(
         fault.config,
-        "sessions" | "pre-vote" | "quorum" | "old-copy" | "forwarding" | "bytes" | "lost-disk" | "heartbeats"
+        "sessions"
+            | "pre-vote"
+            | "quorum"
+            | "old-copy"
+            | "forwarding"
+            | "bytes"
+            | "lost-disk"
+            | "heartbeats"
+            | "batching"
     )
 }
 
@@ -245,7 +253,8 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
         let violation = format!(" {} is violated", fault.violates);
         let error = report["error"].as_str().unwrap_or_default();
         assert!(error.ends_with(&violation), "{}: {error}", fault.description);
-        let Some(tools) = tools else { continue };
+        // TLC does not name a violated liveness property, and neither tool finds the shortest lasso.
+        let Some(tools) = tools.filter(|_| fault.config != "batching") else { continue };
         if !checks_all && (is_long(fault) || !is_nightly() && fault.config != "sessions") {
             continue;
         }
