@@ -270,9 +270,9 @@ mod model {
                         ready: false,
                         done: false,
                     },
-                    said: rt::Resource::of("said", parameters.said),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    delivered: rt::Resource::of("delivered", parameters.delivered),
+                    said: rt::Resource::mapped("said", parameters.said),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    delivered: rt::Resource::mapped("delivered", parameters.delivered),
                 })
             }
 

@@ -501,13 +501,13 @@ mod model {
                         length: 0,
                         told: 0,
                     },
-                    inbox: rt::Resource::of("inbox", parameters.inbox),
-                    send: rt::Resource::of("send", parameters.send),
-                    ask: rt::Resource::of("ask", parameters.ask),
-                    decided: rt::Resource::of("decided", parameters.decided),
-                    election: rt::Resource::of("election", parameters.election),
-                    heartbeat: rt::Resource::of("heartbeat", parameters.heartbeat),
-                    crash: rt::Resource::of("crash", parameters.crash),
+                    inbox: rt::Resource::mapped("inbox", parameters.inbox),
+                    send: rt::Resource::mapped("send", parameters.send),
+                    ask: rt::Resource::mapped("ask", parameters.ask),
+                    decided: rt::Resource::mapped("decided", parameters.decided),
+                    election: rt::Resource::mapped("election", parameters.election),
+                    heartbeat: rt::Resource::mapped("heartbeat", parameters.heartbeat),
+                    crash: rt::Resource::mapped("crash", parameters.crash),
                 })
             }
 

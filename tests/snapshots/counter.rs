@@ -523,11 +523,11 @@ mod model {
                             )?,
                         },
                     },
-                    looks: rt::Resource::of("looks", parameters.looks),
-                    votes: rt::Resource::of("votes", parameters.votes),
-                    labels: rt::Resource::of("labels", parameters.labels),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    screen: rt::Resource::of("screen", parameters.screen),
+                    looks: rt::Resource::mapped("looks", parameters.looks),
+                    votes: rt::Resource::mapped("votes", parameters.votes),
+                    labels: rt::Resource::mapped("labels", parameters.labels),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    screen: rt::Resource::mapped("screen", parameters.screen),
                 })
             }
 

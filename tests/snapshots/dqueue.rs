@@ -197,7 +197,7 @@ mod model {
                         next: 1,
                         told: rt::Set::<i64>::new(),
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                 })
             }
 
@@ -297,7 +297,7 @@ mod model {
                         answer: rt::Slot::Uninit,
                         working: true,
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                     done: rt::Resource::of("done", parameters.done),
                 })
             }

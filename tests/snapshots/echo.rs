@@ -134,7 +134,7 @@ mod model {
                         label: Label::Echo,
                         served: 0,
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                 })
             }
 
@@ -216,7 +216,7 @@ mod model {
                         label: Label::Say,
                         word: 0,
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                 })
             }
 

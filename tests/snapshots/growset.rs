@@ -248,11 +248,11 @@ mod model {
                         label: Label::Serve,
                         elements: rt::Set::<rt::Str>::new(),
                     },
-                    news: rt::Resource::of("news", parameters.news),
-                    others: rt::Resource::of("others", parameters.others),
-                    requests: rt::Resource::of("requests", parameters.requests),
-                    answers: rt::Resource::of("answers", parameters.answers),
-                    tick: rt::Resource::of("tick", parameters.tick),
+                    news: rt::Resource::mapped("news", parameters.news),
+                    others: rt::Resource::mapped("others", parameters.others),
+                    requests: rt::Resource::mapped("requests", parameters.requests),
+                    answers: rt::Resource::mapped("answers", parameters.answers),
+                    tick: rt::Resource::mapped("tick", parameters.tick),
                 })
             }
 

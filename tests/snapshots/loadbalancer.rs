@@ -279,8 +279,8 @@ mod model {
                     id,
                     servers: rt::Memo::new(constants, Constants::servers),
                     state: State { label: Label::Balance },
-                    questions: rt::Resource::of("questions", parameters.questions),
-                    dead: rt::Resource::of("dead", parameters.dead),
+                    questions: rt::Resource::mapped("questions", parameters.questions),
+                    dead: rt::Resource::mapped("dead", parameters.dead),
                 })
             }
 
@@ -359,9 +359,9 @@ mod model {
                 Ok(Self {
                     id,
                     state: State { label: Label::Serve },
-                    questions: rt::Resource::of("questions", parameters.questions),
-                    answers: rt::Resource::of("answers", parameters.answers),
-                    files: rt::Resource::of("files", parameters.files),
+                    questions: rt::Resource::mapped("questions", parameters.questions),
+                    answers: rt::Resource::mapped("answers", parameters.answers),
+                    files: rt::Resource::mapped("files", parameters.files),
                 })
             }
 
@@ -488,11 +488,11 @@ mod model {
                         tries: 0,
                         source: BALANCER,
                     },
-                    questions: rt::Resource::of("questions", parameters.questions),
-                    answers: rt::Resource::of("answers", parameters.answers),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    told: rt::Resource::of("told", parameters.told),
-                    late: rt::Resource::of("late", parameters.late),
+                    questions: rt::Resource::mapped("questions", parameters.questions),
+                    answers: rt::Resource::mapped("answers", parameters.answers),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    told: rt::Resource::mapped("told", parameters.told),
+                    late: rt::Resource::mapped("late", parameters.late),
                 })
             }
 

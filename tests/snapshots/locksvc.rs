@@ -161,7 +161,7 @@ mod model {
                         message: rt::Slot::Uninit,
                         waiting: rt::Seq::<i64>::new(),
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                 })
             }
 
@@ -283,7 +283,7 @@ mod model {
                         label: Label::Acquire,
                         answer: rt::Slot::Uninit,
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                     holding: rt::Resource::of("holding", parameters.holding),
                     rounds: rt::Resource::of("rounds", parameters.rounds),
                 })

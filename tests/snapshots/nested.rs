@@ -146,9 +146,12 @@ mod model {
                 Ok(Self {
                     id,
                     state: State { label: Label::Sign },
-                    signatures: rt::Resource::of("signatures", parameters.signatures),
-                    visitor: rt::Resource::of("visitor", parameters.visitor),
-                    told: rt::Resource::of("told", parameters.told),
+                    signatures: rt::Resource::mapped(
+                        "signatures",
+                        parameters.signatures,
+                    ),
+                    visitor: rt::Resource::mapped("visitor", parameters.visitor),
+                    told: rt::Resource::mapped("told", parameters.told),
                 })
             }
 

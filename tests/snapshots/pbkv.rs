@@ -552,10 +552,10 @@ mod model {
                         owed: constants.no_answers()?,
                         asked: false,
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    requests: rt::Resource::of("requests", parameters.requests),
-                    answer: rt::Resource::of("answer", parameters.answer),
-                    dead: rt::Resource::of("dead", parameters.dead),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    requests: rt::Resource::mapped("requests", parameters.requests),
+                    answer: rt::Resource::mapped("answer", parameters.answer),
+                    dead: rt::Resource::mapped("dead", parameters.dead),
                     entries: rt::Resource::of("entries", parameters.entries),
                     answers: rt::Resource::of("answers", parameters.answers),
                 })
@@ -812,7 +812,7 @@ mod model {
                         label: Label::Judge,
                         judged: 0,
                     },
-                    network: rt::Resource::of("network", parameters.network),
+                    network: rt::Resource::mapped("network", parameters.network),
                 })
             }
 
@@ -921,11 +921,11 @@ mod model {
                         command: rt::Slot::Uninit,
                         server: 1,
                     },
-                    requests: rt::Resource::of("requests", parameters.requests),
-                    answers: rt::Resource::of("answers", parameters.answers),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    told: rt::Resource::of("told", parameters.told),
-                    late: rt::Resource::of("late", parameters.late),
+                    requests: rt::Resource::mapped("requests", parameters.requests),
+                    answers: rt::Resource::mapped("answers", parameters.answers),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    told: rt::Resource::mapped("told", parameters.told),
+                    late: rt::Resource::mapped("late", parameters.late),
                 })
             }
 

@@ -241,8 +241,8 @@ mod model {
                         backend: 0,
                         tried: rt::Set::<i64>::new(),
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    suspected: rt::Resource::of("suspected", parameters.suspected),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    suspected: rt::Resource::mapped("suspected", parameters.suspected),
                 })
             }
 
@@ -410,8 +410,8 @@ mod model {
                         label: Label::Receive,
                         work: rt::Slot::Uninit,
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    crashed: rt::Resource::of("crashed", parameters.crashed),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    crashed: rt::Resource::mapped("crashed", parameters.crashed),
                 })
             }
 
@@ -541,8 +541,8 @@ mod model {
                         reply: rt::Slot::Uninit,
                         id: 0,
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    told: rt::Resource::of("told", parameters.told),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    told: rt::Resource::mapped("told", parameters.told),
                 })
             }
 

@@ -355,10 +355,10 @@ mod model {
                             |replica| Ok(rt::Seq::<First>::new()),
                         )?,
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    others: rt::Resource::of("others", parameters.others),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    told: rt::Resource::of("told", parameters.told),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    others: rt::Resource::mapped("others", parameters.others),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    told: rt::Resource::mapped("told", parameters.told),
                     entries: rt::Resource::of("entries", parameters.entries),
                 })
             }

@@ -226,10 +226,10 @@ mod model {
                         open: 0,
                         agreed: true,
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    others: rt::Resource::of("others", parameters.others),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    told: rt::Resource::of("told", parameters.told),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    others: rt::Resource::mapped("others", parameters.others),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    told: rt::Resource::mapped("told", parameters.told),
                     count: rt::Resource::of("count", parameters.count),
                 })
             }

@@ -310,10 +310,10 @@ mod model {
                         label: Label::Start,
                         seen: rt::Set::<rt::Str>::new(),
                     },
-                    cart: rt::Resource::of("cart", parameters.cart),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    screen: rt::Resource::of("screen", parameters.screen),
-                    crash: rt::Resource::of("crash", parameters.crash),
+                    cart: rt::Resource::mapped("cart", parameters.cart),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    screen: rt::Resource::mapped("screen", parameters.screen),
+                    crash: rt::Resource::mapped("crash", parameters.crash),
                 })
             }
 

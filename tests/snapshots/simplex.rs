@@ -414,10 +414,10 @@ mod model {
                         voted: 0,
                         skipped: 0,
                     },
-                    said: rt::Resource::of("said", parameters.said),
-                    certified: rt::Resource::of("certified", parameters.certified),
-                    late: rt::Resource::of("late", parameters.late),
-                    wish: rt::Resource::of("wish", parameters.wish),
+                    said: rt::Resource::mapped("said", parameters.said),
+                    certified: rt::Resource::mapped("certified", parameters.certified),
+                    late: rt::Resource::mapped("late", parameters.late),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
                 })
             }
 
@@ -648,8 +648,8 @@ mod model {
                         label: Label::Read,
                         last: 0,
                     },
-                    certified: rt::Resource::of("certified", parameters.certified),
-                    log: rt::Resource::of("log", parameters.log),
+                    certified: rt::Resource::mapped("certified", parameters.certified),
+                    log: rt::Resource::mapped("log", parameters.log),
                 })
             }
 

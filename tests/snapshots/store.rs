@@ -444,11 +444,11 @@ mod model {
                         entries: constants.no_entries()?,
                         sessions: constants.no_sessions()?,
                     },
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    answer: rt::Resource::of("answer", parameters.answer),
-                    ask: rt::Resource::of("ask", parameters.ask),
-                    decided: rt::Resource::of("decided", parameters.decided),
-                    crash: rt::Resource::of("crash", parameters.crash),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    answer: rt::Resource::mapped("answer", parameters.answer),
+                    ask: rt::Resource::mapped("ask", parameters.ask),
+                    decided: rt::Resource::mapped("decided", parameters.decided),
+                    crash: rt::Resource::mapped("crash", parameters.crash),
                 })
             }
 

@@ -241,11 +241,11 @@ mod model {
                         label: Label::Serve,
                         payment: constants.nothing(),
                     },
-                    network: rt::Resource::of("network", parameters.network),
-                    wish: rt::Resource::of("wish", parameters.wish),
-                    crash: rt::Resource::of("crash", parameters.crash),
+                    network: rt::Resource::mapped("network", parameters.network),
+                    wish: rt::Resource::mapped("wish", parameters.wish),
+                    crash: rt::Resource::mapped("crash", parameters.crash),
                     account: rt::Resource::of("account", parameters.account),
-                    statement: rt::Resource::of("statement", parameters.statement),
+                    statement: rt::Resource::mapped("statement", parameters.statement),
                 })
             }
 

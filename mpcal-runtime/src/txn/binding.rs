@@ -34,13 +34,15 @@ impl<T: MappingMacro> Binding for T {
     type Resource = Resource<T::Index, T::Read, T::Write>;
 
     fn bind(self, parameter: &'static str) -> Self::Resource {
-        Resource { parameter, bound: recorder::boxed(self) }
+        Resource { parameter, is_mapped: false, bound: recorder::boxed(self) }
     }
 }
 
 /// A type-erased resource that is bound to one `ref` parameter of an archetype.
 pub struct Resource<I: Data, R: Data, W: Data = R> {
     parameter: &'static str,
+    /// `true` if the model gives the parameter a mapping macro.
+    is_mapped: bool,
     bound: Box<dyn MappingMacro<Index = I, Read = R, Write = W>>,
 }
 
@@ -53,6 +55,14 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Wraps a resource for the parameter named `parameter`. The step log records accesses under that name.
     pub fn of(parameter: &'static str, bound: impl Bound<I, R, W>) -> Self {
         bound.bind(parameter)
+    }
+
+    /// Wraps a resource like [`of`](Self::of), for a parameter to which the model gives a mapping macro.
+    ///
+    /// The step log has every value that is read or written, even if the resource is a
+    /// [variable](MappingMacro::is_variable), because trace validation passes those values to the macro.
+    pub fn mapped(parameter: &'static str, bound: impl Bound<I, R, W>) -> Self {
+        Self { is_mapped: true, ..bound.bind(parameter) }
     }
 
     /// Returns the parameter's name and the resource's committed [value](MappingMacro::value).
@@ -75,7 +85,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         }
         let value = value?;
         if let Some(recorder) = section.recorder() {
-            recorder.access(self.parameter, false, index, &value, self.bound.is_variable());
+            recorder.access(self.parameter, false, index, &value, !self.is_mapped && self.bound.is_variable());
         }
         if section.observed.is_some() {
             self.observe(section, false, index, &value);
@@ -89,7 +99,7 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Returns the errors of [`MappingMacro::write`].
     pub fn write(&mut self, section: &mut Section, index: &I, value: W) -> StepResult<()> {
         if let Some(recorder) = section.recorder() {
-            recorder.access(self.parameter, true, index, &value, self.bound.is_variable());
+            recorder.access(self.parameter, true, index, &value, !self.is_mapped && self.bound.is_variable());
         }
         if section.observed.is_some() {
             self.observe(section, true, index, &value);

@@ -105,8 +105,8 @@ pub trait MappingMacro: Send + 'static {
 
     /// Returns `true` if the resource behaves like a single plain variable: every read returns the last value written.
     ///
-    /// The step log, which records executions for trace validation, omits large values of such a resource. Trace
-    /// validation can recompute those values from the model.
+    /// The step log, which records executions for trace validation, omits large values of such a resource, unless
+    /// the model gives it a mapping macro. Trace validation can recompute those values from the model.
     fn is_variable(&self) -> bool {
         false
     }

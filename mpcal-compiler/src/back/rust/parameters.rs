@@ -51,17 +51,22 @@ impl Emitter<'_> {
     pub(super) fn parameters(&self, archetype: ArchetypeId) -> Parameters {
         let all = self.parameters_of(archetype);
         let refs = || all.iter().copied().filter(|p| self.is_ref(*p));
-        let argument_name = &self.temporaries.parameters;
         Parameters {
             definition: self.parameters_struct(archetype, &all),
             argument: self.parameters_argument(archetype, &all),
             values: all.iter().filter(|p| !self.is_ref(**p)).map(|p| self.bind_value_parameter(*p)).collect(),
             fields: refs().map(|p| self.resource_field(p)).collect(),
-            bound: refs()
-                .map(|p| (self.resource_name(p), &*self.model.variable(p).name))
-                .map(|(field, name)| quote!(#field: rt::Resource::of(#name, #argument_name.#field)))
-                .collect(),
+            bound: refs().map(|p| self.bind_resource(archetype, p)).collect(),
         }
+    }
+
+    fn bind_resource(&self, archetype: ArchetypeId, parameter: VariableId) -> TokenStream {
+        let (field, name) = (self.resource_name(parameter), &*self.model.variable(parameter).name);
+        let position = self.model.archetypes[archetype.index()].parameters.iter().position(|p| *p == parameter);
+        let mut instances = self.model.processes.iter().filter(|instance| instance.archetype == archetype);
+        let is_mapped = position.is_some_and(|at| instances.any(|instance| instance.mappings[at].is_some()));
+        let (wrap, argument_name) = (if is_mapped { quote!(mapped) } else { quote!(of) }, &self.temporaries.parameters);
+        quote!(#field: rt::Resource::#wrap(#name, #argument_name.#field))
     }
 
     fn parameters_struct(&self, archetype: ArchetypeId, all: &[VariableId]) -> TokenStream {
