@@ -16,9 +16,10 @@
 //! can have observed those steps, so validation may treat the last steps before a crash as undone.
 //!
 //! A matching behaviour proves that the model allows the run. The search is bounded, so the verdict is
-//! [`Verdict::Unexplained`] only if it has tried everything, or if one process's log contradicts the model by itself.
-//! The latter assumes that a process restarts with the local variables that it had at its crash, apart from those that
-//! the model can reset.
+//! [`Verdict::Unexplained`] only if it has tried everything, if one process's log contradicts the model by itself, or if
+//! a step reads a message that was never sent. The second case assumes that a process restarts with the local variables
+//! that it had at its crash, apart from those that the model can reset. The third assumes that a process that stopped
+//! cleanly sent nothing afterwards.
 //!
 //! # Examples
 //!

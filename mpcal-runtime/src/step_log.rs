@@ -9,7 +9,7 @@
 //! step that writes a replicated variable can be missing too, because other nodes may commit that step after this
 //! process has died. A [buffered](StepLog::buffered) log gives up this guarantee for speed.
 //!
-//! Mailboxes and CRDT replicas add [`Cause`]s and [`Merge`]s, which save trace validation from guessing.
+//! Mailboxes and CRDT replicas add [`Cause`]s, [`Merge`]s and [`Digest`]s, which save trace validation from guessing.
 
 use std::any::TypeId;
 use std::collections::HashMap;
@@ -22,8 +22,8 @@ use std::time::{Duration, SystemTime};
 
 use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 use mpcal_values::opaque::abbreviating;
-use mpcal_values::steps::{Access, Cause, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step};
-use mpcal_values::steps::{CAUSES, HEAD, MAX_FRAME, MERGE};
+use mpcal_values::steps::{Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step};
+use mpcal_values::steps::{CAUSES, DIGEST, HEAD, MAX_FRAME, MERGE};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -201,6 +201,11 @@ impl StepLog {
         writer.write();
     }
 
+    /// Records a hash of a replica's state. It reaches the file with the next step or merge.
+    pub(crate) fn digest(&self, digest: Digest) {
+        self.writer.lock().add(&(DIGEST, digest), &[]);
+    }
+
     fn write_frame(&self, frame: &Frame) {
         let mut writer = self.writer.lock();
         writer.add(frame, &[]);
@@ -301,7 +306,7 @@ const MAX_BLOCKED_ATTEMPTS: usize = 16;
 
 /// The size in bytes above which a variable's value is omitted from the step log. Trace validation can compute such a
 /// value from the model. A variable's first read is logged at any size. The limit applies only to plain variables,
-/// whose reads return the last value written.
+/// whose reads return the last value written, and only if the model gives them no mapping macro.
 const MAX_REPEATED_VALUE: usize = 64;
 
 /// A recorder for one archetype. It collects the reads and writes of the running critical section, and writes them to
@@ -399,9 +404,9 @@ impl Recorder {
 
     /// Records a read or write of the `ref` parameter named `parameter`.
     ///
-    /// `is_variable` is `true` if the parameter's reads always return the last value written. Large values are then
-    /// omitted, because trace validation can compute them from the model. The first read is always recorded, because
-    /// its value may have been written before logging began.
+    /// `is_variable` is `true` if the parameter has no mapping macro, and its reads always return the last value written.
+    /// Large values are then omitted, because trace validation can compute them from the model. The first read is always
+    /// recorded, because its value may have been written before logging began.
     pub(crate) fn access<I: Data, V: Data>(
         &mut self,
         parameter: &'static str,

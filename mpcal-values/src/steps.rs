@@ -3,7 +3,7 @@
 //! A file consists of [`HEAD`] followed by a stream in the LZ4 frame format. The decompressed stream is a sequence of
 //! frames: a 4-byte little-endian length, then that many bytes, which start with a postcard-encoded [`Frame`]. After a
 //! [`Frame::Step`] or [`Frame::Refused`], the remaining bytes are the step's [`Access`]es. A crash may have truncated
-//! the last frames. Since version 5, a frame may instead start with [`CAUSES`] or [`MERGE`].
+//! the last frames. Since version 5, a frame may instead start with [`CAUSES`], [`MERGE`] or [`DIGEST`].
 //!
 //! Values keep the encoding of their Rust types, and the log stores each parameter's [`Schema`] once. This keeps
 //! logging cheap compared with the step itself.
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use serde::de::DeserializeSeed;
 use serde::{Deserialize, Serialize};
 
-pub use self::causality::{Cause, Merge, MessageId, ReplicaVersion, CAUSES, MERGE};
+pub use self::causality::{Cause, Digest, Merge, MessageId, ReplicaVersion, CAUSES, DIGEST, MERGE};
 use crate::{Data, Schema, Value};
 
 /// The magic bytes at the start of a step log, which include the format version.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
-use mpcal_runtime::value::steps::{self, Cause, Frame, Merge, Parameter, CAUSES, HEAD, MERGE};
+use mpcal_runtime::value::steps::{self, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE};
 use mpcal_runtime::value::{Schema, Value};
 
 pub use mpcal_runtime::value::steps::Access;
@@ -22,6 +22,8 @@ pub enum Record {
     Ended(Process),
     /// A merge of a CRDT replica. Its field `after` is measured from the Unix epoch.
     Merge(Merge),
+    /// A hash of the state of a durable CRDT replica.
+    Digest(Digest),
 }
 
 /// A process in a step log: its archetype, its id, and the number of processes that started before it.
@@ -72,6 +74,10 @@ pub fn read(path: &Path) -> Vec<Record> {
             let merge: Merge = postcard::from_bytes(merge).expect("the merge is valid");
             time += merge.after;
             records.push(Record::Merge(Merge { after: time, ..merge }));
+            continue;
+        }
+        if let [DIGEST, digest @ ..] = frame {
+            records.push(Record::Digest(postcard::from_bytes(digest).expect("the digest is valid")));
             continue;
         }
         let (frame, accesses) = postcard::take_from_bytes(frame).expect("the frame is valid");
@@ -129,6 +135,7 @@ pub fn write(path: &Path, records: &[Record]) {
                 let process = writer.process(process);
                 writer.frame(&Frame::Ended(process), &[]);
             }
+            Record::Digest(digest) => writer.frame(&(DIGEST, digest), &[]),
             Record::Merge(merge) => {
                 let after = merge.after - std::mem::replace(&mut time, merge.after);
                 writer.frame(&(MERGE, Merge { after, ..*merge }), &[]);

@@ -323,6 +323,9 @@ fn as_text(verdict: &Verdict) -> String {
     }
 }
 
+/// The number of characters after which a variable or a process is cut off in the text of a divergence.
+const MAX_COMPONENT: usize = 500;
+
 /// Describes where the trace diverges from the model: the next recorded step of each process, and the model's state.
 fn divergence_text(frontier: &Divergence) -> String {
     let Divergence { explained, all, next, state, .. } = frontier;
@@ -331,7 +334,10 @@ fn divergence_text(frontier: &Divergence) -> String {
         text += &format!("  step {} of {}, {}: {}\n", blocked.number, blocked.process, blocked.label, blocked.why);
     }
     text += "in this state of the model:\n";
-    state.iter().for_each(|component| text += &format!("    {component}\n"));
+    for component in state {
+        let end = component.char_indices().nth(MAX_COMPONENT).map(|(end, _)| end);
+        text += &format!("    {}{}\n", &component[..end.unwrap_or(component.len())], end.map_or("", |_| "…"));
+    }
     text
 }
 

@@ -49,7 +49,7 @@ impl<'m> Causality<'m> {
             times.push(logs.of(n).iter().map(|step| step.time).collect());
         }
         let mut dependencies = messages.pair();
-        dependencies.extend(replicas.finish(recording.merges(), &mut times));
+        dependencies.extend(replicas.finish(recording.replica_events(), &mut times));
         Self { messages, replicas, times, dependencies }
     }
 

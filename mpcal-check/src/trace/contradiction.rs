@@ -3,13 +3,17 @@
 //! Each process's log is replayed in isolation, with the logged result for each read. That takes linear time, and finds
 //! the mismatches that lie in the process itself, such as a wrong write or a variable that a restart has reset. The
 //! search for a behaviour could show the same only by trying all interleavings.
+//!
+//! The read of a message that was never sent is a contradiction too, provided that the logs of all senders are complete.
 
 use std::collections::VecDeque;
 
 use mpcal_compiler::eval::{Isolated, IsolatedStep};
+use mpcal_values::{Seq, Value};
 
 use super::incarnations::CrashAnalysis;
 use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::messages::{value_in, Messages};
 use super::schedule::Event;
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
@@ -21,12 +25,15 @@ const MAX_STATES: usize = 256;
 pub(super) struct Contradiction {
     pub(super) step: Event,
     pub(super) why: String,
+    /// `true` if `why` starts with the statement to blame.
+    pub(super) has_location: bool,
 }
 
-/// Returns the earliest contradiction in `logs` that isolated replays from the `initial` states reveal.
+/// Returns the earliest contradiction in `logs` that their `messages`, or isolated replays from the `initial` states,
+/// reveal.
 pub(super) fn find(
     model: &Interpreted,
-    logs: &Logs<'_>,
+    (logs, messages): (&Logs<'_>, &Messages<'_>),
     initial: &[TraceState],
     open: &[bool],
 ) -> Option<Contradiction> {
@@ -35,7 +42,35 @@ pub(super) fn find(
         let isolate = |state: &TraceState| model.program().isolate(&state.globals, &state.processes[n], open);
         replay(model, logs, &crashes, n, distinct(initial.iter().map(isolate))?)
     };
-    (0..logs.steps.len()).filter_map(of_process).min_by_key(|own| logs.of(own.step.lane())[own.step.index()].time)
+    let all =
+        unsent_message(model, logs, messages, initial).into_iter().chain((0..logs.steps.len()).filter_map(of_process));
+    all.min_by_key(|own| logs.step(own.step).time)
+}
+
+/// Returns the earliest read from a standard link that no process can have supplied with its message.
+fn unsent_message(
+    model: &Interpreted,
+    logs: &Logs<'_>,
+    messages: &Messages<'_>,
+    initial: &[TraceState],
+) -> Option<Contradiction> {
+    let (program, empty) = (model.program(), Value::Seq(Seq::new()));
+    let has_all_sends = |at: u16| {
+        program.is_network(at)
+            && (0..logs.steps.len()).all(|n| logs.is_complete(n) || !program.can_write(model.process(n), at))
+    };
+    let has_all_sends: Vec<_> = (0..program.globals().count()).map(|at| has_all_sends(at as u16)).collect();
+    let certain = messages.unsent().filter(|(step, _, mailbox)| {
+        has_all_sends[usize::from(mailbox.0)]
+            && logs.in_doubt_count(step.lane(), step.index()) == 0
+            && initial.iter().all(|state| value_in(&state.globals, mailbox) == Some(&empty))
+    });
+    let (step, access, _) = certain.min_by_key(|(step, ..)| logs.step(*step).time)?;
+    // The send of a Boolean counts as a message only if the log gives it an id.
+    let access =
+        logs.step(step).accesses().into_iter().nth(access).filter(|own| !matches!(own.value, Some(Value::Bool(_))))?;
+    let why = format!("{access} was recorded, but no recorded step sends that message");
+    Some(Contradiction { step, why, has_location: false })
 }
 
 /// Returns the distinct `states`, or `None` if there are too many.
@@ -91,7 +126,7 @@ fn replay(
                     at + 1
                 );
             }
-            return Some(Contradiction { step: Event::new(n, at), why });
+            return Some(Contradiction { step: Event::new(n, at), why, has_location: true });
         }
         let before = std::mem::replace(&mut states, distinct(next)?);
         if is_in_doubt && !before.is_empty() {

@@ -65,6 +65,15 @@ impl<'m> Logs<'m> {
         self.steps[n].unwrap_or_default()
     }
 
+    pub(super) fn step(&self, step: Event) -> &'m Step {
+        &self.of(step.lane())[step.index()]
+    }
+
+    /// Returns `true` if the log of process `n` cannot have lost a step: the process ran once, and stopped cleanly.
+    pub(super) fn is_complete(&self, n: usize) -> bool {
+        self.steps[n].is_some() && !self.was_killed[n] && self.restarts[n].is_empty()
+    }
+
     /// Returns the position of a step in the recording.
     pub(super) fn id(&self, step: Event) -> StepId {
         StepId { process: self.positions[step.lane()], step: step.index() }

@@ -61,6 +61,8 @@ pub(super) struct Messages<'m> {
     receives: Vec<Receive>,
     /// For each send, the number of reads that returned it.
     pub(super) read_counts: Vec<u32>,
+    /// The indices of the receives whose message no recorded step sends, in ascending order.
+    unsent: Vec<usize>,
 }
 
 impl<'m> Messages<'m> {
@@ -75,6 +77,7 @@ impl<'m> Messages<'m> {
             sent_ids: Vec::new(),
             receives: Vec::new(),
             read_counts: Vec::new(),
+            unsent: Vec::new(),
         }
     }
 
@@ -149,6 +152,8 @@ impl<'m> Messages<'m> {
         self.read_counts = vec![0; self.sends.len()];
         let (mut dependencies, mut has_whole) = (Vec::new(), false);
         let mut last_sends: Vec<Option<Event>> = vec![None; self.locations.len()];
+        let is_network: Vec<_> =
+            (0..self.mappings.len()).map(|at| self.model.program().is_network(at as u16)).collect();
         for at in order {
             let Receive { transfer, id, is_item, .. } = &self.receives[at];
             if *is_item && has_whole {
@@ -159,6 +164,10 @@ impl<'m> Messages<'m> {
             // The resource may have changed the value on the way.
             let source = source.or_else(|| self.with_id(transfer, id.filter(|_| !is_sequence), false));
             has_whole = source.is_some() && !is_item;
+            let is_message = is_network[self.variable(transfer)] || id.is_some() && source.is_none() && !is_sequence;
+            if is_message && !is_item && !by_value.groups.contains_key(&transfer.key) {
+                self.unsent.push(at);
+            }
             let Some(source) = source else { continue };
             let (send, location) = (self.sends[source].step, transfer.location as usize);
             let mut depend = |event: Event, after: Event, is_preference| {
@@ -182,6 +191,7 @@ impl<'m> Messages<'m> {
             self.read_counts[source] += 1;
             self.receives[at].source = Some(source as u32);
         }
+        self.unsent.sort_unstable();
         // If no read of a variable returns what was written, the log does not show which writes were lost.
         let mut is_paired = vec![None; self.mappings.len()];
         for Receive { transfer, source, .. } in &self.receives {
@@ -217,6 +227,12 @@ impl<'m> Messages<'m> {
     /// Returns the index and the step of each send that `step` receives.
     pub(super) fn sources(&self, step: Event) -> impl Iterator<Item = (usize, Event)> + '_ {
         self.receives_of(step).filter_map(|own| own.source).map(|at| (at as usize, self.sends[at as usize].step))
+    }
+
+    /// Returns the reads of a message that no recorded step sends: the step, the index of the access, and the mailbox.
+    pub(super) fn unsent(&self) -> impl Iterator<Item = (Event, usize, &Location)> {
+        let reads = self.unsent.iter().map(|at| &self.receives[*at].transfer);
+        reads.map(|read| (read.step, read.access as usize, &self.locations[read.location as usize]))
     }
 
     /// Returns the sending and the receiving step of each message.

@@ -8,7 +8,9 @@ use std::io::{self, Read};
 use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
-use mpcal_values::steps::{Access, Cause, Frame, Merge, Parameter, CAUSES, HEAD, HEAD_4, MAX_FRAME, MERGE};
+use mpcal_values::steps::{
+    Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME, MERGE,
+};
 use mpcal_values::{opaque, Schema, Value};
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
@@ -74,12 +76,14 @@ pub struct Step {
 }
 
 /// The contents of a log file that all its steps share.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct LogFile {
     /// The table that is needed to decode accesses. It has the name and the schemas of each archetype parameter.
     parameters: Vec<(Arc<str>, Parameter)>,
     /// The merges of CRDT replicas. Their field `after` is measured from the Unix epoch.
     merges: Vec<Merge>,
+    /// The hashes of the states of durable replicas.
+    digests: Vec<Digest>,
 }
 
 impl Step {
@@ -106,7 +110,7 @@ impl Step {
             value.iter().for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
         }
         let (accesses, causes, file) =
-            (bytes.into(), Box::default(), Arc::new(LogFile { parameters, merges: Vec::new() }));
+            (bytes.into(), Box::default(), Arc::new(LogFile { parameters, ..LogFile::default() }));
         Self { time, called, label: label.into(), starts_again: false, forgets: false, accesses, causes, file }
     }
 
@@ -169,12 +173,16 @@ impl Recording {
         found
     }
 
-    /// Returns the merges of CRDT replicas in the log files of these steps.
-    pub(super) fn merges(&self) -> Vec<Merge> {
-        let mut seen = HashSet::new();
-        let files = self.processes.iter().flat_map(|process| &process.steps).map(|step| &step.file);
-        let files = files.filter(|file| !file.merges.is_empty() && seen.insert(Arc::as_ptr(file)));
-        files.flat_map(|file| file.merges.iter().copied()).collect()
+    /// Returns the merges and the digests of CRDT replicas in the log files of these steps.
+    pub(super) fn replica_events(&self) -> (Vec<Merge>, Vec<Digest>) {
+        let (mut seen, mut merges, mut digests) = (HashSet::new(), Vec::new(), Vec::new());
+        for Step { file, .. } in self.processes.iter().flat_map(|process| &process.steps) {
+            if file.merges.len() + file.digests.len() > 0 && seen.insert(Arc::as_ptr(file)) {
+                merges.extend(&file.merges);
+                digests.extend(&file.digests);
+            }
+        }
+        (merges, digests)
     }
 
     /// Returns the total number of committed steps of all processes.
@@ -207,7 +215,8 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
     let mut from = FrameDecoder::new(bytes.strip_prefix(HEAD).or_else(|| bytes.strip_prefix(HEAD_4)).ok_or(reason)?);
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
-    let (mut are_durable, mut merges, mut causes) = (Vec::new(), Vec::new(), Box::<[u8]>::default());
+    let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
+    let mut causes = Box::<[u8]>::default();
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
@@ -222,6 +231,10 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
             let merge: Merge = postcard::from_bytes(merge).map_err(|e| corrupt(&e))?;
             time = time.saturating_add(merge.after);
             merges.push(Merge { after: time, ..merge });
+            continue;
+        }
+        if let [DIGEST, digest @ ..] = &frame[..] {
+            digests.push(postcard::from_bytes(digest).map_err(|e| corrupt(&e))?);
             continue;
         }
         let (frame, accesses) = postcard::take_from_bytes(&frame).map_err(|e| corrupt(&e))?;
@@ -265,7 +278,7 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
             Frame::Ended(process) => processes.get_mut(process as usize).ok_or(DANGLING)?.was_killed = false,
         }
     }
-    let file = Arc::new(LogFile { parameters, merges });
+    let file = Arc::new(LogFile { parameters, merges, digests });
     let attempt = |label, time, [accesses, causes]: [Box<[u8]>; 2]| Step {
         time,
         called: None,

@@ -3,92 +3,189 @@
 //! A replica merges the states of its peers outside critical sections. The model does that in a process without a log,
 //! which the user writes. For each recorded merge, the search runs such a process with hints for its `with` statements:
 //! the peer, and the position of the merged state in the peer's history if the variable is a sequence of states.
+//!
+//! A durable replica may lose its last changes in a crash. The hash of the state that it recovers shows which, so the
+//! events that remain form a single sequence of versions.
 
 use foldhash::HashMap;
-use mpcal_values::steps::{Merge, ReplicaVersion};
+use mpcal_values::steps::{Digest, Merge, ReplicaVersion};
 use mpcal_values::Value;
 
-use super::logs::{Logs, MAX_UNDONE_STEPS};
+use super::logs::Logs;
 use super::messages::{value_in, Location};
 use super::schedule::{Dependency, Event};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::engine::interpreted::Interpreted;
 
-/// One incarnation of a replica. Its merges form a [lane](super::schedule).
+/// A replica, across its restarts. Its merges form a [lane](super::schedule).
 struct Replica {
     location: Location,
-    /// The merges, each with its time since the Unix epoch.
-    merges: Vec<Merge>,
-    /// The steps that accessed the replica, sorted by the version that they found.
+    /// The merges that no crash has undone, sorted by their versions.
+    merges: Vec<ReplicaMerge>,
+    /// The accesses that no crash has undone, sorted by their versions.
     accesses: Vec<ReplicaAccess>,
-    /// The time at which the next incarnation first appears in the logs, and its index.
-    restart: Option<(i64, usize)>,
+}
+
+#[derive(Clone, Copy)]
+struct ReplicaMerge {
+    time: i64,
+    /// The index and the version of the peer, unless no recorded step accesses it.
+    from: Option<(usize, u64)>,
+    /// The version after the merge.
+    version: u64,
 }
 
 #[derive(Clone, Copy)]
 struct ReplicaAccess {
     step: Event,
     replica: usize,
+    /// The version that the access found.
     version: u64,
     is_write: bool,
+}
+
+/// The events of a replica from one start to the next, with the versions that the log has.
+#[derive(Default)]
+struct Incarnation {
+    replica: usize,
+    accesses: Vec<ReplicaAccess>,
+    merges: Vec<Merge>,
+    digests: Vec<Digest>,
+    /// The latest version that a peer has merged. A replica sends only what is on its disk.
+    sent: u64,
+    /// The number that turns its versions into those of the [`Replica`].
+    offset: u64,
+}
+
+impl Incarnation {
+    /// Returns the version that the `next` incarnation has recovered, if the digests show that.
+    fn surviving_version(&self, next: &Self) -> Option<u64> {
+        let recovered = next.digests.first().filter(|digest| digest.state.version == 1)?;
+        let version = self.digests.iter().rfind(|digest| digest.hash == recovered.hash)?.state.version;
+        (version >= self.sent.max(1)).then_some(version)
+    }
+
+    /// Returns a version that is later than all of this incarnation.
+    fn unused_version(&self) -> u64 {
+        let versions = self.accesses.iter().map(|own| own.version).chain(self.merges.iter().map(|own| own.to.version));
+        versions.max().unwrap_or(0).saturating_add(2)
+    }
+
+    /// Removes the events after the `surviving` version, and returns the steps among them.
+    fn roll_back(&mut self, surviving: u64) -> Vec<Event> {
+        let next = surviving.saturating_add(1);
+        let is_written = self.digests.iter().any(|digest| digest.state.version == next)
+            && self.merges.iter().all(|merge| merge.to.version != next);
+        // Any earlier writes to that version have changed nothing.
+        let write = self.accesses.iter().rfind(|own| is_written && own.is_write && own.version == surviving);
+        let write = write.map(|own| own.step);
+        let is_lost = |own: &ReplicaAccess| own.version > surviving || Some(own.step) == write;
+        let lost = self.accesses.iter().filter(|own| is_lost(own)).map(|own| own.step).collect();
+        self.accesses.retain(|own| !is_lost(own));
+        self.merges.retain(|merge| merge.to.version <= surviving);
+        lost
+    }
 }
 
 /// The replicas of a recording.
 #[derive(Default)]
 pub(super) struct Replicas {
     all: Vec<Replica>,
-    by_incarnation: HashMap<u32, usize>,
+    /// The incarnations by their ids, until [`finish`](Self::finish) joins them.
+    incarnations: HashMap<u32, Incarnation>,
     /// The accesses to all replicas, sorted by their steps.
     accesses: Vec<ReplicaAccess>,
+    /// For each crash and process, the first step that wrote or read a state that the crash lost.
+    pub(super) first_undone: Vec<Event>,
+    /// The steps whose writes are known to have survived a crash, in ascending order.
+    durable: Vec<Event>,
 }
 
 impl Replicas {
     /// Adds an access of `step` that found the replica at `location` in this `state`. Steps must be added in order.
     pub(super) fn add(&mut self, step: Event, location: Location, state: ReplicaVersion, is_write: bool) {
-        let replica = *self.by_incarnation.entry(state.incarnation).or_insert_with(|| {
-            self.all.push(Replica { location, merges: Vec::new(), accesses: Vec::new(), restart: None });
-            self.all.len() - 1
+        let own = self.incarnations.entry(state.incarnation).or_insert_with(|| {
+            let replica = self.all.iter().position(|own| own.location == location).unwrap_or_else(|| {
+                self.all.push(Replica { location, merges: Vec::new(), accesses: Vec::new() });
+                self.all.len() - 1
+            });
+            Incarnation { replica, ..Incarnation::default() }
         });
-        let access = ReplicaAccess { step, replica, version: state.version, is_write };
-        self.accesses.push(access);
-        self.all[replica].accesses.push(access);
+        own.accesses.push(ReplicaAccess { step, replica: own.replica, version: state.version, is_write });
     }
 
-    /// Adds the `merges`, once all accesses have been added. Appends their lanes to `times`, which has the timestamps of
-    /// the steps, and returns the order of merges and steps.
-    pub(super) fn finish(&mut self, merges: Vec<Merge>, times: &mut Vec<Vec<i64>>) -> Vec<Dependency> {
-        let (first_lane, mut sent) = (times.len(), vec![0; self.all.len()]);
-        let start = |own: &Replica| own.accesses.iter().map(|own| times[own.step.lane()][own.step.index()]).min();
-        let mut starts: Vec<_> = self.all.iter().map(|own| (own.location.clone(), start(own))).collect();
-        for merge in merges {
-            self.index(merge.to).into_iter().for_each(|at| self.all[at].merges.push(merge));
-            self.index(merge.from).into_iter().for_each(|at| sent[at] = merge.from.version.max(sent[at]));
-            // A replica exchanges states before its first step.
-            for at in [merge.from, merge.to].into_iter().filter_map(|state| self.index(state)) {
-                starts[at].1 = starts[at].1.min(Some(merge.after));
+    /// Adds the merges and digests, once all accesses have been added. Appends the lanes of the merges to `times`, which
+    /// has the timestamps of the steps, and returns the order of merges and steps.
+    pub(super) fn finish(&mut self, events: (Vec<Merge>, Vec<Digest>), times: &mut Vec<Vec<i64>>) -> Vec<Dependency> {
+        let mut incarnations = self.sorted_incarnations(events, times);
+        for at in 1..incarnations.len() {
+            let [(_, own), (_, next)] = &mut incarnations[at - 1..=at] else { continue };
+            if own.replica == next.replica {
+                let surviving = own.surviving_version(next);
+                next.offset = own.offset.saturating_add(surviving.unwrap_or_else(|| own.unused_version()) - 1);
+                surviving.into_iter().for_each(|surviving| self.crash(own, surviving));
             }
         }
-        for (at, own) in self.all.iter_mut().enumerate() {
-            own.merges.sort_by_key(|merge| merge.to.version);
+        let starts: HashMap<_, _> = incarnations.iter().map(|(id, own)| (*id, (own.replica, own.offset))).collect();
+        let version = |state: ReplicaVersion| {
+            starts.get(&state.incarnation).map(|(replica, offset)| (*replica, offset.saturating_add(state.version)))
+        };
+        for (_, Incarnation { replica, accesses, merges, offset, .. }) in incarnations {
+            let accesses =
+                accesses.iter().map(|own| ReplicaAccess { version: offset.saturating_add(own.version), ..*own });
+            self.all[replica].accesses.extend(accesses);
+            self.all[replica].merges.extend(merges.iter().map(|Merge { after, from, to }| ReplicaMerge {
+                time: *after,
+                from: version(*from),
+                version: offset.saturating_add(to.version),
+            }));
+        }
+        let first_lane = times.len();
+        for own in &mut self.all {
+            own.merges.sort_by_key(|merge| merge.version);
             own.accesses.sort_by_key(|access| access.version);
-            let later =
-                starts.iter().zip(0..).filter(|((place, start), _)| *place == own.location && *start > starts[at].1);
-            own.restart = later.filter_map(|((_, start), next)| Some(((*start)?, next))).min();
-            times.push(own.merges.iter().map(|merge| merge.after).collect());
-            // A crash may have undone the changes that no peer received. Only the restart shows that, so they are
-            // postponed until then, which keeps the search from backtracking over the steps of other processes.
-            let Some((restart, _)) = own.restart else { continue };
-            let steps = own.accesses.iter().filter(|access| access.version >= sent[at]).map(|access| access.step);
-            let merges = (0..own.merges.len()).filter(|index| own.merges[*index].to.version > sent[at]);
-            for event in steps.chain(merges.map(|index| Event::new(first_lane + at, index))) {
-                times[event.lane()][event.index()] = restart.saturating_sub(1);
-            }
+            times.push(own.merges.iter().map(|merge| merge.time).collect());
+            self.accesses.extend(&own.accesses);
         }
+        self.accesses.sort_by_key(|access| access.step);
+        self.durable.sort_unstable();
         self.dependencies(first_lane)
     }
 
-    fn index(&self, state: ReplicaVersion) -> Option<usize> {
-        self.by_incarnation.get(&state.incarnation).copied()
+    /// Gives each incarnation its events, and returns them with their ids, sorted by replica and time.
+    fn sorted_incarnations(
+        &mut self,
+        (merges, digests): (Vec<Merge>, Vec<Digest>),
+        times: &[Vec<i64>],
+    ) -> Vec<(u32, Incarnation)> {
+        let mut all = std::mem::take(&mut self.incarnations);
+        for merge in merges {
+            all.entry(merge.to.incarnation).and_modify(|own| own.merges.push(merge));
+            all.entry(merge.from.incarnation).and_modify(|own| own.sent = own.sent.max(merge.from.version));
+        }
+        for digest in digests {
+            all.entry(digest.state.incarnation).and_modify(|own| own.digests.push(digest));
+        }
+        let mut all: Vec<_> = all.into_iter().collect();
+        all.sort_by_cached_key(|(id, own)| {
+            (own.replica, own.accesses.iter().map(|own| times[own.step.lane()][own.step.index()]).min(), *id)
+        });
+        all
+    }
+
+    /// Notes that a crash has rolled `incarnation` back to the `surviving` version.
+    fn crash(&mut self, incarnation: &mut Incarnation, surviving: u64) {
+        let mut lost = incarnation.roll_back(surviving);
+        lost.dedup_by_key(|step| step.lane());
+        self.first_undone.extend(lost);
+        let writes = incarnation.accesses.iter().filter(|own| own.is_write && own.version < surviving);
+        self.durable.extend(writes.map(|own| own.step));
+    }
+
+    /// Returns `true` if a crash is known to have spared one of the `count` steps that start with `first`.
+    pub(super) fn has_survivor(&self, first: Event, count: usize) -> bool {
+        let next = self.durable.get(self.durable.partition_point(|step| *step < first));
+        next.is_some_and(|step| *step < Event::new(first.lane(), first.index() + count))
     }
 
     fn dependencies(&self, first_lane: usize) -> Vec<Dependency> {
@@ -96,7 +193,7 @@ impl Replicas {
         let mut depend = |event, after: Option<Event>| {
             all.extend(after.map(|after| Dependency { event, after, is_preference: false }));
         };
-        let merged = |at: usize, version| self.all[at].merges.partition_point(|merge| merge.to.version <= version);
+        let merged = |at: usize, version| self.all[at].merges.partition_point(|merge| merge.version <= version);
         let last_merge = |at, version| Some(Event::new(first_lane + at, merged(at, version).checked_sub(1)?));
         let writes: Vec<Vec<_>> =
             self.all.iter().map(|own| own.accesses.iter().filter(|access| access.is_write).collect()).collect();
@@ -106,20 +203,14 @@ impl Replicas {
                 let next = Some(merged(at, version)).filter(|next| *next < own.merges.len());
                 next.into_iter().for_each(|next| depend(Event::new(first_lane + at, next), Some(step)));
             }
-            for (index, Merge { from, .. }) in own.merges.iter().enumerate() {
-                let (Some(peer), merge) = (self.index(*from), Event::new(first_lane + at, index)) else { continue };
-                depend(merge, last_merge(peer, from.version));
-                let written = writes[peer].partition_point(|write| write.version < from.version);
+            for (index, ReplicaMerge { from, .. }) in own.merges.iter().enumerate() {
+                let (Some((peer, version)), merge) = (*from, Event::new(first_lane + at, index)) else { continue };
+                depend(merge, last_merge(peer, version));
+                let written = writes[peer].partition_point(|write| write.version < version);
                 depend(merge, written.checked_sub(1).map(|last| writes[peer][last].step));
             }
         }
         all
-    }
-
-    /// Returns how many merges of `replica` a crash may have undone, starting with the one that has the index `at`.
-    pub(super) fn in_doubt_count(&self, replica: usize, at: usize) -> usize {
-        let own = &self.all[replica];
-        Some(own.merges.len() - at).filter(|left| own.restart.is_some() && *left < MAX_UNDONE_STEPS).unwrap_or(0)
     }
 }
 
@@ -141,11 +232,15 @@ impl MergeReplay {
         self.mergers.values().any(|(own, _)| *own == n)
     }
 
-    /// Notes that `step` matches in `state`.
-    pub(super) fn on_step(&mut self, replicas: &Replicas, step: Event, state: &TraceState) {
+    /// Notes that `step` leads from the state `before` to `after`.
+    pub(super) fn on_step(&mut self, replicas: &Replicas, step: Event, [before, after]: [&TraceState; 2]) {
         let start = replicas.accesses.partition_point(|own| own.step < step);
         for own in replicas.accesses[start..].iter().take_while(|own| own.step == step) {
-            self.note_length(replicas, own.replica, own.version, state);
+            self.note_length(replicas, own.replica, own.version, before);
+            // This replaces what an abandoned branch of the search may have noted.
+            if own.is_write {
+                self.note_length(replicas, own.replica, own.version.saturating_add(1), after);
+            }
         }
     }
 
@@ -163,13 +258,13 @@ impl MergeReplay {
         (replica, at): (usize, usize),
         state: &TraceState,
     ) -> Option<(usize, Vec<TraceState>)> {
-        let (Merge { from, to, .. }, location) = (replicas.all[replica].merges[at], &replicas.all[replica].location);
-        self.note_length(replicas, replica, to.version.saturating_sub(1), state);
-        let peer = replicas.index(from)?;
-        let peer_location = &replicas.all[peer].location;
-        // The last state of an incarnation is the first state of the next one.
-        let recovered = || self.lengths.get(&(replicas.all[peer].restart?.1, 1));
-        let length = self.lengths.get(&(peer, from.version)).or_else(recovered).copied();
+        let Replica { location, merges, .. } = &replicas.all[replica];
+        let ReplicaMerge { from, version, .. } = merges[at];
+        // The second entry stands if the merge changes nothing in the model.
+        for version in [version.saturating_sub(1), version] {
+            self.note_length(replicas, replica, version, state);
+        }
+        let (peer_location, length) = (&replicas.all[from?.0].location, self.lengths.get(&from?).copied());
         let position = match value_in(&state.globals, peer_location)? {
             Value::Seq(history) => Some(length.unwrap_or(history.len())),
             _ => None,
@@ -190,6 +285,7 @@ impl MergeReplay {
             }
         }?;
         self.mergers.insert(replica, merger);
+        self.note_length(replicas, replica, version, states.last()?);
         Some((merger.0, states))
     }
 }

@@ -129,7 +129,8 @@ impl<'m> Problem<'m> {
     }
 
     fn contradiction(&self) -> Option<&Contradiction> {
-        let find = || contradiction::find(self.model, &self.logs, &self.initial, &self.open);
+        let find =
+            || contradiction::find(self.model, (&self.logs, &self.causality.messages), &self.initial, &self.open);
         self.contradiction.get_or_init(find).as_ref()
     }
 }
@@ -222,6 +223,8 @@ struct PathSummary {
     merge_count: usize,
     /// The number of recorded steps, on the way to this node, whose effects the search assumes were lost in a crash.
     undone: usize,
+    /// The number of those steps for which the logs have no evidence that they were lost.
+    guessed_undone: usize,
     /// The sum of the penalties for unlikely assumptions made on the way to this node, such as an assumed crash. A
     /// higher sum makes the search try the node later.
     cost: usize,
@@ -249,8 +252,8 @@ enum Candidate {
     /// A step that the search inserts because the process's log continues with a restart. It should bring the process
     /// to the label at which it restarted. Usually it is the step with which the model represents a crash.
     Restart(usize),
-    /// The assumption that a crash undid the lane's next events, up to the restart or the end of the log. The search
-    /// skips those events.
+    /// The assumption that a crash undid the process's next steps, up to the restart or the end of the log. The search
+    /// skips those steps.
     Undone(usize),
 }
 
@@ -276,6 +279,9 @@ impl<'m> TraceSearch<'m> {
             keeps_all,
             has_skipped: Cell::default(),
         };
+        for step in &causality.replicas.first_undone {
+            search.crashes.mark_undone(step.lane(), step.index());
+        }
         let undone: Vec<_> = search.crashes.undone().collect();
         undone.into_iter().for_each(|(n, steps)| search.forget_reads(n, steps));
         search
@@ -357,12 +363,14 @@ impl<'m> TraceSearch<'m> {
         let cost = self.candidate_cost(at, n);
         let Some(mut contents) = self.nodes[at].contents.take() else { return };
         let Successors { states, cut, transition, has_other_effects } = self.successors(candidate, &contents);
-        let skipped = self.step_count(&cut) - self.nodes[at].taken;
+        let is_undone = matches!(candidate, Candidate::Undone(_));
+        let undone = if is_undone { self.step_count(&cut) - self.nodes[at].taken } else { 0 };
         let path = &contents.path;
         let path = PathSummary {
             unrecorded_count: path.unrecorded_count + usize::from(matches!(transition, Transition::Unrecorded(_))),
             merge_count: path.merge_count + usize::from(matches!(candidate, Candidate::Merge(_))),
-            undone: path.undone + if matches!(candidate, Candidate::Undone(_)) { skipped } else { 0 },
+            undone: path.undone + undone,
+            guessed_undone: path.guessed_undone + if cost > 0 { undone } else { 0 },
             cost: path.cost + cost,
             restarting: if matches!(candidate, Candidate::Restart(_)) { path.restarting + 1 } else { 0 },
             violation: path.violation.clone(),
@@ -455,8 +463,11 @@ impl<'m> TraceSearch<'m> {
         if path.violation.is_none() {
             path.violation = self.model.check_invariants(&state).err().map(|failure| Rc::new((taken, failure)));
         }
-        let progress = |own: &NodeContents| (self.nodes[self.furthest].taken, own.path.merge_count);
-        if Some((taken, path.merge_count)) > self.contents(self.furthest).map(progress) {
+        // Skipping steps on a guess is no progress. It would put the report at a point that the run never reached.
+        let progress =
+            |taken: usize, path: &PathSummary| (taken == self.logs.len, taken - path.guessed_undone, path.merge_count);
+        let furthest = self.contents(self.furthest).map(|own| progress(self.nodes[self.furthest].taken, &own.path));
+        if Some(progress(taken, &path)) > furthest {
             (self.furthest, self.work_at_progress) = (at, self.work);
         }
         let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));

@@ -13,7 +13,7 @@ use super::program::{Pc, Process, Program, VariableLocation};
 use super::step_matching::{Location, StepMatcher};
 use crate::base::source::Sources;
 use crate::ir::normal::{End, Step};
-use crate::ir::resolved::{Argument, Expr, ExprKind, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Standard, VariableId, VariableKind};
 
 /// The state of a process whose log is replayed in isolation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,10 +60,7 @@ impl Program {
     /// Returns the part of a global variable that only `process` can change: its own entry if every process writes only
     /// `variable[self]`, or the whole variable if no process writes it.
     fn owned_part(&self, variable: VariableId, process: &Process) -> Option<Location> {
-        let (mut is_written, mut is_shared) = (false, self.model.is_assigned_by_macro(variable));
-        for step in self.normal.mapping_macros.iter().flat_map(|body| body.steps()) {
-            step.each(&mut |step| is_shared |= matches!(step, Step::Assign { variable: own, .. } if *own == variable));
-        }
+        let (mut is_written, mut is_shared) = (false, self.is_named_in_macro(variable));
         for instance in &self.model.processes {
             let archetype = instance.archetype.index();
             let bindings = self.model.archetypes[archetype].parameters.iter().zip(&instance.arguments);
@@ -82,6 +79,58 @@ impl Program {
             }
         }
         (!is_shared).then(|| (variable, Vec::from_iter(is_written.then(|| process.id.clone()))))
+    }
+
+    /// Returns `true` if a mapping macro may assign the global `variable` by its name.
+    fn is_named_in_macro(&self, variable: VariableId) -> bool {
+        let mut is_named = self.model.is_assigned_by_macro(variable);
+        for step in self.normal.mapping_macros.iter().flat_map(|body| body.steps()) {
+            step.each(&mut |step| is_named |= matches!(step, Step::Assign { variable: own, .. } if *own == variable));
+        }
+        is_named
+    }
+
+    /// Returns `true` if only standard links and broadcasts access the global variable `at`. A read then returns a
+    /// message that was written to the same mailbox, or that was there from the start.
+    #[must_use]
+    pub fn is_network(&self, at: u16) -> bool {
+        const LINKS: [Standard; 5] = [
+            Standard::ReliableLink,
+            Standard::BoundedLink,
+            Standard::LossyLink,
+            Standard::ReorderingLink,
+            Standard::DurableLink,
+        ];
+        let variable = self.model.globals[usize::from(at)];
+        let bindings = self.model.processes.iter().flat_map(|own| own.arguments.iter().zip(&own.mappings));
+        // For each binding of the variable, the number of indices that select a mailbox.
+        let mut depths = bindings.filter_map(|(argument, mapping)| match argument {
+            Argument::Ref(passed, count, _) if *passed == variable => {
+                let standard = mapping.and_then(|id| self.model.mapping_macros[id.index()].standard);
+                let is_broadcast = matches!(standard, Some(Standard::Broadcast | Standard::LossyBroadcast));
+                let is_link = standard.is_some_and(|own| LINKS.contains(&own));
+                Some((is_link || is_broadcast).then(|| count + usize::from(is_broadcast)))
+            }
+            Argument::Ref(..) | Argument::Value(_) => None,
+        });
+        let first = depths.next().flatten();
+        first.is_some() && depths.all(|depth| depth == first) && !self.is_named_in_macro(variable)
+    }
+
+    /// Returns `true` if `process` may write the global variable `at` through one of its parameters.
+    #[must_use]
+    pub fn can_write(&self, process: &Process, at: u16) -> bool {
+        let (instance, variable) = (&self.model.processes[process.declaration], self.model.globals[usize::from(at)]);
+        let archetype = instance.archetype.index();
+        let bindings = self.model.archetypes[archetype].parameters.iter().zip(&instance.arguments);
+        let mut bound = bindings.filter(|(_, own)| matches!(own, Argument::Ref(passed, ..) if *passed == variable));
+        bound.any(|(parameter, _)| {
+            let mut writes = self.is_passed_on(archetype, *parameter);
+            self.each_step_of(archetype, &mut |step| {
+                writes |= matches!(step, Step::Write { parameter: own, .. } if own == parameter);
+            });
+            writes
+        })
     }
 
     fn each_step_of<'p>(&'p self, archetype: usize, visit: &mut dyn FnMut(&'p Step)) {

@@ -17,6 +17,7 @@
 
 mod gossip;
 mod lattice;
+mod recording;
 
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
@@ -27,7 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use mpcal_values::steps::{Cause, ReplicaVersion};
+use mpcal_values::steps::ReplicaVersion;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
@@ -35,12 +36,12 @@ use tokio::task::AbortHandle;
 pub use self::lattice::{
     AddWinsSet, Crdt, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet, PnCounter, ReplicaId,
 };
+use self::recording::{ReplicaEvent, ReplicaLog};
 use super::net::mailbox::{Delivery, MailboxConfig, Mailboxes};
 use super::net::peers::Peers;
 use crate::base::encoding::{decode, decode_prefix};
 use crate::base::error::{panic_text, Error, StepResult};
 use crate::host::{self, Listener};
-use crate::step_log::StepLog;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
@@ -121,22 +122,11 @@ struct ReplicaCell<C: Crdt> {
     task: Mutex<Option<AbortHandle>>,
 }
 
-/// The number of merges that a replica remembers for the step log until a critical section first accesses it.
-const MAX_PENDING_MERGES: usize = 4096;
-
-/// The destination for a replica's record of its merges. It is that of the first critical section to access the replica.
-enum MergeLog {
-    /// No section has accessed the replica yet. Each entry has the peer's state, and the state after the merge.
-    Pending(Vec<[ReplicaVersion; 2]>),
-    Enabled(StepLog),
-    Disabled,
-}
-
 struct ReplicaState<C> {
     whole: C,
     /// The random number that identifies this start of the replica to its peers.
     incarnation: u64,
-    merges: MergeLog,
+    step_log: ReplicaLog,
     /// A counter of the changes to this replica's state, starting at 1. Peers acknowledge this number to report how up
     /// to date they are.
     version: u64,
@@ -151,35 +141,9 @@ struct ReplicaState<C> {
 }
 
 impl<C> ReplicaState<C> {
-    fn current_version(&self) -> ReplicaVersion {
-        ReplicaVersion { incarnation: self.incarnation as u32, version: self.version }
-    }
-
-    /// Records in the step log, if there is one, that a read or write of `section` finds the replica in this state.
-    fn record_access(&mut self, section: &mut Section, is_write: bool) {
-        let Some(recorder) = section.recorder() else {
-            if let MergeLog::Pending(_) = self.merges {
-                self.merges = MergeLog::Disabled;
-            }
-            return;
-        };
-        if let MergeLog::Pending(merges) = &self.merges {
-            merges.iter().for_each(|[from, to]| recorder.log().merge(*from, *to));
-        }
-        if !matches!(self.merges, MergeLog::Enabled(_)) {
-            self.merges = MergeLog::Enabled(recorder.log().clone());
-        }
-        recorder.cause(is_write, |access| Cause::Replica(access, self.current_version()));
-    }
-
-    /// Records in the step log that merging the state `from` has led to the current state.
-    fn record_merge(&mut self, from: ReplicaVersion) {
-        let to = self.current_version();
-        match &mut self.merges {
-            MergeLog::Pending(merges) if merges.len() < MAX_PENDING_MERGES => merges.push([from, to]),
-            MergeLog::Enabled(log) => log.merge(from, to),
-            MergeLog::Pending(_) | MergeLog::Disabled => {}
-        }
+    /// Returns the identity in the step log of the state after this number of further `changes`.
+    fn version_after(&self, changes: u64) -> ReplicaVersion {
+        ReplicaVersion { incarnation: self.incarnation as u32, version: self.version + changes }
     }
 }
 
@@ -289,7 +253,7 @@ impl<C: Crdt> Replica<C> {
     ) -> io::Result<Self> {
         let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
         let links = Mailboxes::builder(&mailbox).optional_listener(listener).local([me.clone()]).peers(peers).open()?;
-        cell.state.lock().incarnation = host::unique()?;
+        cell.start_incarnation(host::unique()?);
         let gossip = gossip::run(Arc::downgrade(&cell), links, me, peers.clone(), config.retry, cell.notify.clone());
         let weak = Arc::downgrade(&cell);
         *cell.task.lock() = Some(host::spawn(async move {
@@ -327,7 +291,7 @@ impl<C: Crdt> ReplicaCell<C> {
         let state = ReplicaState {
             whole,
             incarnation: 0,
-            merges: MergeLog::Pending(Vec::new()),
+            step_log: ReplicaLog::Pending(Vec::new()),
             version: 1,
             deltas: VecDeque::new(),
             marks: FlushBarrier::default(),
@@ -341,6 +305,15 @@ impl<C: Crdt> ReplicaCell<C> {
             max_deltas: config.deltas,
             notify: Arc::default(),
             task: Mutex::default(),
+        }
+    }
+
+    fn start_incarnation(&self, incarnation: u64) {
+        let state = &mut *self.state.lock();
+        state.incarnation = incarnation;
+        if self.durable.is_some() {
+            let first = state.version_after(0);
+            state.step_log.record(|| ReplicaEvent::digest(first, &state.whole));
         }
     }
 
@@ -361,15 +334,20 @@ impl<C: Crdt> ReplicaCell<C> {
     /// Returns a barrier for the write-ahead log records that must be on disk before the peer's update is acknowledged.
     fn merge(&self, theirs: C, from: ReplicaVersion) -> FlushBarrier {
         let _guard = self.core.outside_change();
-        let mut state = self.state.lock();
+        let state = &mut *self.state.lock();
         if state.whole.merge(&theirs) {
+            // The step log must have each change that the write-ahead log has, even if the process is killed here.
+            let to = state.version_after(1);
+            if self.durable.is_some() {
+                state.step_log.record(|| ReplicaEvent::digest(to, &state.whole));
+            }
+            state.step_log.record(|| ReplicaEvent::Merge(from, to));
             if let Some((wal, entry)) = self.entry(&state.whole) {
                 let position = wal.append(&[entry]);
                 self.core.add_dependency(&wal, position);
             }
             let marks = self.core.barrier();
-            self.changed(&mut state, theirs, marks);
-            state.record_merge(from);
+            self.changed(state, theirs, marks);
         }
         state.marks.prune();
         state.marks.clone()
@@ -468,7 +446,8 @@ impl<C: Crdt> MappingMacro for Replica<C> {
         }
         let content = state.whole.content()?;
         staged.content = Some(content.clone());
-        state.record_access(section, false);
+        let found = state.version_after(0);
+        state.step_log.record_access(section, false, found);
         Ok(content)
     }
 
@@ -476,14 +455,21 @@ impl<C: Crdt> MappingMacro for Replica<C> {
         if let Some((wal, _)) = &self.0.durable {
             wal.check()?;
         }
+        let is_recorded = section.recorder().is_some();
         let staged = section.stage(&self.0);
         let mut state = self.0.state.lock();
         if let Some(text) = &state.failed {
             return Err(Error::Panic(text.clone()).into());
         }
-        staged.delta = Some(state.whole.delta(self.0.id, &content)?);
-        staged.content = Some(content);
-        state.record_access(section, true);
+        let delta = state.whole.delta(self.0.id, &content)?;
+        let changed = (is_recorded && self.0.durable.is_some()).then(|| state.whole.clone());
+        let changed = changed.and_then(|mut whole| whole.merge(&delta).then_some(whole));
+        (staged.delta, staged.content) = (Some(delta), Some(content));
+        let (found, next) = (state.version_after(0), state.version_after(1));
+        state.step_log.record_access(section, true, found);
+        if let Some(whole) = changed {
+            state.step_log.record(|| ReplicaEvent::digest(next, &whole));
+        }
         Ok(())
     }
 

@@ -12,6 +12,9 @@ pub const CAUSES: u8 = 64;
 /// The first byte of a frame that holds a [`Merge`]. No [`Frame`](super::Frame) starts with it.
 pub const MERGE: u8 = 65;
 
+/// The first byte of a frame that holds a [`Digest`]. No [`Frame`](super::Frame) starts with it.
+pub const DIGEST: u8 = 66;
+
 /// The identity of a message, which its sender and its receiver compute independently.
 ///
 /// Two messages can have the same identity, for example if their sender has restarted in between.
@@ -53,4 +56,16 @@ pub struct Merge {
     pub from: ReplicaVersion,
     /// The state of the replica after the merge.
     pub to: ReplicaVersion,
+}
+
+/// A hash of a state that a durable CRDT replica has recovered, or is about to store.
+///
+/// The hash of a recovered state identifies the last change that survived the crash. A version can have several
+/// digests, because a write is hashed before it commits. The last one counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Digest {
+    /// The state of the replica.
+    pub state: ReplicaVersion,
+    /// The hash of its encoding.
+    pub hash: u64,
 }

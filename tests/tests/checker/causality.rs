@@ -9,8 +9,10 @@ use mpcal_check::trace::{validate_run, Recording, StepId, Validation, Validation
 use mpcal_check::Interpreted;
 use mpcal_compiler::eval::{Program, Transition};
 use mpcal_compiler::{Compilation, Options, Source};
-use mpcal_runtime::value::steps::{Cause, Merge, MessageId, ReplicaVersion, HEAD_4};
+use mpcal_runtime::resource::Shared;
+use mpcal_runtime::value::steps::{Cause, Digest, Merge, MessageId, ReplicaVersion, HEAD_4};
 use mpcal_runtime::value::{Seq, Value};
+use mpcal_runtime::{Archetype, Node, Resource, Section, StepLog, StepResult};
 use mpcal_tests::expressions::{expression, NAMES};
 use mpcal_tests::programs::{base_port, command};
 use mpcal_tests::recorded::{log_of, read, write, LoggedStep, Record, StepSpec};
@@ -51,22 +53,33 @@ fn is_valid(validation: &Validation) -> bool {
 fn a_mismatch_in_stored_logs_of_version_4_is_found() {
     let logs = files(&fixtures("traces").join("steps"), "steps");
     assert!(logs.len() == 8 && logs.iter().all(|log| fs::read(log).unwrap().starts_with(HEAD_4)));
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args("trace check --max-states 2000 --config trace.cfg --open wishes chain.tla steps".split(' '));
-    let printed = text(&command.current_dir(fixtures("traces")).output().expect("the command runs"));
-    let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with("trace validation failed")).collect();
-    assert!(lines.len() > 2 && lines[2].contains("of Client(11), send: chain.tla:"), "{printed}");
-    assert!(lines[2].ends_with("the model has no step that resets `chain`"), "{printed}");
+    // Without `--open`, the search is stuck at the first request, long before the restart.
+    for (open, matched, end) in [
+        ("--open wishes", "matched 57 of 73", "the model has no step that resets `chain`"),
+        ("", "matched 1 of 73", "(this step comes later, but it matches in no interleaving)"),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+        command.args(
+            format!("trace check --max-states 2000 --config trace.cfg {open} chain.tla steps").split_whitespace(),
+        );
+        let printed = text(&command.current_dir(fixtures("traces")).output().expect("the command runs"));
+        let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with("trace validation failed")).collect();
+        assert!(lines.len() > 2 && lines[1].starts_with(matched), "{printed}");
+        assert!(lines[2].contains("of Client(11), send: chain.tla:172") && lines[2].ends_with(end), "{printed}");
+    }
 }
 
-/// In this run of `shopcart`, a node merges the last state of a killed peer after that peer has restarted and moved on.
+/// In the first run of `shopcart`, a node merges the last state of a killed peer after that peer has restarted and moved
+/// on. In the second, a node is killed before its last changes have reached the disk.
 #[test]
 fn stored_logs_with_merges_partitions_and_crashes_are_valid() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args("trace check --max-states 300 --config trace.cfg --open wishes".split(' '));
-    command.arg(example_directory("shopcart").join("shopcart.tla")).arg(".");
-    let printed = text(&command.current_dir(fixtures("traces").join("shopcart")).output().expect("the command runs"));
-    assert!(printed.contains("the model matches all 183 steps"), "{printed}");
+    for (logs, expected) in [(".", "the model matches all 183 steps"), ("undone", "crashes rolled back 1 of")] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+        command.args("trace check --max-states 500 --config trace.cfg --open wishes".split(' '));
+        command.arg(example_directory("shopcart").join("shopcart.tla")).arg(logs);
+        let output = command.current_dir(fixtures("traces").join("shopcart")).output().expect("the command runs");
+        assert!(output.status.success() && text(&output).contains(expected), "{}", text(&output));
+    }
 }
 
 #[test]
@@ -98,6 +111,85 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
         }
     }
     assert!(is_valid(&validate(block, &log_of(&[reset]), &["x".to_owned()], 1_000)));
+}
+
+/// The sender's model could send the message after its log has ended, which only a killed process may have done.
+#[test]
+fn a_message_that_was_never_sent_is_a_mismatch() {
+    let block = "import ReliableLink;
+        archetype Sender(ref net[_]) { go: while (TRUE) { with (n \\in 1..2) { net[0] := n; }; }; }
+        archetype Receiver(ref net[_]) { go: while (TRUE) { with (m = net[0]) { skip; }; }; }
+        variables net = [n \\in {0} |-> <<>>];
+        process (sender = 1) == instance Sender(ref net[_]) mapping net[_] via ReliableLink;
+        process (receiver = 0) == instance Receiver(ref net[_]) mapping net[_] via ReliableLink;";
+    let access = |is_write, value| vec![("net", is_write, Value::Int(0), Value::Int(value))];
+    let mut records = log_of(&[("Sender", 1, "go", access(true, 1)), ("Receiver", 0, "go", access(false, 3))]);
+    let Verdict::Unexplained(divergence) = validate(block, &records, &[], 300).verdict else { panic!("no mismatch") };
+    assert_eq!(
+        divergence.next[0].why,
+        "m.tla:6: a read of net[0] = 3 was recorded, but the mapping macro ReliableLink yields 1; the step reads a \
+         message that no recorded step sends"
+    );
+    records.retain(|record| !matches!(record, Record::Ended((archetype, ..)) if &**archetype == "Sender"));
+    assert!(matches!(validate(block, &records, &[], 300).verdict, Verdict::Open(_)));
+}
+
+/// An archetype that appends the number of its remaining steps to a sequence.
+struct Appender(i64, Resource<(), Seq<i64>>);
+
+impl Archetype for Appender {
+    type State = i64;
+
+    fn name(&self) -> &'static str {
+        "A"
+    }
+
+    fn process(&self) -> Value {
+        Value::Int(1)
+    }
+
+    fn label_of(_: &i64) -> &'static str {
+        "go"
+    }
+
+    fn is_done(&self) -> bool {
+        self.0 == 0
+    }
+
+    fn state(&self) -> &i64 {
+        &self.0
+    }
+
+    fn state_mut(&mut self) -> &mut i64 {
+        &mut self.0
+    }
+
+    fn is_local(&self) -> bool {
+        false
+    }
+
+    fn step(&mut self, section: &mut Section) -> StepResult<()> {
+        let mut items = self.1.read(section, &())?;
+        items.push(self.0);
+        self.0 -= 1;
+        self.1.write(section, &(), items)
+    }
+}
+
+/// The log omits the large values of a plain variable, but a mapping macro cannot run without them.
+#[tokio::test]
+async fn large_values_behind_a_mapping_macro_are_validated() {
+    let directory = tempfile::tempdir().expect("a directory can be made");
+    let (path, mut node) = (directory.path().join("1.steps"), Node::new());
+    node.record(&StepLog::create(&path).unwrap());
+    node.spawn(Appender(100, Resource::mapped("log", Shared::new(Seq::<i64>::new()))));
+    node.join().await.unwrap();
+    let block = "mapping macro Cell { read { yield $variable; } write { yield $value; } }
+        archetype A(ref log) variables n = 100; { go: while (n > 0) { log := Append(log, n); n := n - 1; }; }
+        variables log = <<>>;
+        process (a = 1) == instance A(ref log) mapping log via Cell;";
+    let verdict = validate(block, &read(&path), &[], 200).verdict;
+    assert!(matches!(verdict, Verdict::Explained { steps: 100, undone: 0, .. }), "{verdict:?}");
 }
 
 /// Both ends of a connection give a message the same identity. A buffered log is complete if its process stops cleanly.
@@ -180,53 +272,109 @@ fn wrong_message_ids_change_no_verdict() {
     assert!(!is_valid(&validate(LOSSY, &steps(3), &[], 400)));
 }
 
-/// The model's gossip process chooses both replicas, and any past state of the peer.
-#[test]
-fn recorded_merges_guide_the_users_gossip_process() {
-    let block = "mapping macro Counter {
-          read { with (now = $variable[Len($variable)]) { yield now[1] + now[2]; }; }
-          write { with (now = $variable[Len($variable)]) {
-            yield Append($variable, [now EXCEPT ![self] = @ + $value - now[1] - now[2]]); }; } }
-        archetype A(ref count[_]) { go: while (TRUE) { count[self] := count[self] + 1; }; }
-        variables count = [n \\in 1..2 |-> <<<<0, 0>>>>];
-        process (a \\in 1..2) == instance A(ref count[_]) mapping count[_] via Counter;
-        process (gossip = 0) { merge: while (TRUE) {
-          with (to \\in 1..2; from \\in 1..2; at \\in 1..Len(count[from]); ours = count[to][Len(count[to])]) {
-            count[to] := Append(count[to], [n \\in 1..2 |-> IF ours[n] > count[from][at][n] THEN ours[n] ELSE count[from][at][n]]);
-          }; }; }";
-    let (mut random, mut histories, mut records) =
-        (fastrand::Rng::with_seed(1), [vec![[0_i64, 0]], vec![[0, 0]]], Vec::new());
-    let version =
-        |replica: usize, version: usize| ReplicaVersion { incarnation: replica as u32, version: version as u64 };
-    for time in 0..400 {
-        let own = random.usize(..2);
-        let (len, mut state) = (histories[own].len(), *histories[own].last().unwrap());
-        if time < 2 || time == 399 || random.bool() {
-            let (id, sum): (i64, i64) = (own as i64 + 1, state[0] + state[1]);
+/// A replicated counter. The gossip process chooses both replicas, and any past state of the peer.
+const COUNTER: &str = "mapping macro Counter {
+      read { with (now = $variable[Len($variable)]) { yield now[1] + now[2]; }; }
+      write { with (now = $variable[Len($variable)]) {
+        yield Append($variable, [now EXCEPT ![self] = @ + $value - now[1] - now[2]]); }; } }
+    archetype A(ref count[_]) { go: while (TRUE) { count[self] := count[self] + 1; }; }
+    variables count = [n \\in 1..2 |-> <<<<0, 0>>>>];
+    process (a \\in 1..2) == instance A(ref count[_]) mapping count[_] via Counter;
+    process (gossip = 0) { merge: while (TRUE) {
+      with (to \\in 1..2; from \\in 1..2; at \\in 1..Len(count[from]); ours = count[to][Len(count[to])]) {
+        count[to] := Append(count[to], [n \\in 1..2 |-> IF ours[n] > count[from][at][n] THEN ours[n] ELSE count[from][at][n]]);
+      }; }; }";
+
+/// A durable replica of [`COUNTER`], from one start to the next.
+struct Incarnation {
+    /// An id that is even for the first replica and odd for the second.
+    id: usize,
+    /// Its states, each with `true` if a step led to it.
+    history: Vec<([i64; 2], bool)>,
+    /// The latest version that the peer has merged, which no crash can undo.
+    sent: usize,
+}
+
+impl Incarnation {
+    fn version(&self, version: usize) -> ReplicaVersion {
+        ReplicaVersion { incarnation: self.id as u32, version: version as u64 }
+    }
+
+    /// Moves to `state`, and returns the digest for the log.
+    fn push(&mut self, state: [i64; 2], is_step: bool) -> Record {
+        self.history.push((state, is_step));
+        Record::Digest(Digest { state: self.version(self.history.len()), hash: (state[0] << 32 | state[1]) as u64 })
+    }
+}
+
+/// Returns the log of a random run of [`COUNTER`], and the number of its steps that crashes have undone.
+fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
+    let (mut random, mut undone) = (fastrand::Rng::with_seed(seed), 0);
+    let mut replicas = [0, 1].map(|id| Incarnation { id, history: Vec::new(), sent: 1 });
+    let mut records: Vec<_> = replicas.iter_mut().map(|own| own.push([0, 0], false)).collect();
+    for time in 0..300 {
+        let n = if (2..298).contains(&time) { random.usize(..2) } else { time as usize % 2 };
+        let [own, peer] = replicas.get_disjoint_mut([n, 1 - n]).unwrap();
+        let (len, mut state) = (own.history.len(), own.history.last().unwrap().0);
+        if has_crashes && time < 290 && own.history.iter().any(|(_, is_step)| *is_step) && random.u8(..8) == 0 {
+            let surviving = random.usize(own.sent..=len);
+            undone += own.history[surviving..].iter().filter(|(_, is_step)| *is_step).count();
+            state = own.history[surviving - 1].0;
+            *own = Incarnation { id: own.id + 2, history: Vec::new(), sent: 1 };
+            records.push(own.push(state, false));
+        } else if !(2..298).contains(&time) || random.bool() {
+            let (id, sum) = (n as i64 + 1, state[0] + state[1]);
             let access = |is_write, value| ("count", is_write, Value::Int(id), Value::Int(value));
             let mut new = log_of(&[("A", id, "go", vec![access(false, sum), access(true, sum + 1)])]);
-            for step in steps_of(&mut new) {
-                (step.time, step.causes) =
-                    (time, [0, 1].map(|access| Cause::Replica(access, version(own, len))).into());
+            for record in &mut new {
+                match record {
+                    Record::Step(step) => {
+                        (step.time, step.process.2) = (time, own.id);
+                        step.causes = [0, 1].map(|access| Cause::Replica(access, own.version(len))).into();
+                    }
+                    Record::Ended(process) => process.2 = own.id,
+                    _ => {}
+                }
             }
+            state[n] += 1;
+            records.push(own.push(state, true));
             records.extend(new);
-            state[own] += 1;
         } else {
-            let at = histories[1 - own].len().saturating_sub(random.usize(..5)).max(1);
-            let merged = [0_usize, 1].map(|n| state[n].max(histories[1 - own][at - 1][n]));
-            if std::mem::replace(&mut state, merged) == merged {
-                continue;
+            let at = peer.history.len().saturating_sub(random.usize(..5)).max(1);
+            let merged = [0, 1].map(|n: usize| state[n].max(peer.history[at - 1].0[n]));
+            if merged != state {
+                peer.sent = peer.sent.max(at);
+                records.push(own.push(merged, false));
+                records.push(Record::Merge(Merge { after: time, from: peer.version(at), to: own.version(len + 1) }));
             }
-            records.push(Record::Merge(Merge { after: time, from: version(1 - own, at), to: version(own, len + 1) }));
         }
-        histories[own].push(state);
     }
+    (records, undone)
+}
+
+#[test]
+fn recorded_merges_guide_the_users_gossip_process() {
+    let (mut records, _) = counter_run(1, false);
     let step_count = steps_of(&mut records).count();
-    assert!(is_valid(&validate(block, &records, &[], step_count + 1)));
+    assert!(is_valid(&validate(COUNTER, &records, &[], step_count + 1)));
     // No merge can supply more increments than there were.
     let last = steps_of(&mut records).last().unwrap();
     (last.accesses[0].value, last.accesses[1].value) = (Some(Value::Int(1_000)), Some(Value::Int(1_001)));
-    assert!(!is_valid(&validate(block, &records, &[], 300)));
+    assert!(!is_valid(&validate(COUNTER, &records, &[], 300)));
+}
+
+/// A restarted replica may merge before its first step, so its reads do not show which changes it has lost.
+#[test]
+fn digests_show_what_a_crash_of_a_replica_has_undone() {
+    for seed in 0..scale(5, 200) {
+        let (mut records, expected) = counter_run(seed, true);
+        let most = steps_of(&mut records).count() * 2;
+        match validate(COUNTER, &records, &[], most).verdict {
+            Verdict::Explained { undone, .. } => assert!(undone == expected && undone > 0, "seed {seed}: {undone}"),
+            Verdict::Open(divergence) => panic!("seed {seed}: {:?}", divergence.next),
+            other => panic!("seed {seed}: {other:?}"),
+        }
+    }
 }
 
 /// Trace validation evaluates most expressions without `mpcal-eval`. Both must find the same steps.

@@ -165,7 +165,7 @@ fn a_restart_resets_local_variables() {
                 match record {
                     Record::Step(step) => step.process.2 = incarnation,
                     Record::Withdrawn(process) | Record::Ended(process) => process.2 = incarnation,
-                    Record::Merge(_) => {}
+                    Record::Merge(_) | Record::Digest(_) => {}
                 }
             }
         }

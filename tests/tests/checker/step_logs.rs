@@ -283,14 +283,18 @@ const SABOTAGES: &[Sabotage] = &[
 fn step(record: &Record) -> &LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) => panic!("the record is not a step"),
+        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) | Record::Digest(_) => {
+            panic!("the record is not a step")
+        }
     }
 }
 
 fn step_mut(record: &mut Record) -> &mut LoggedStep {
     match record {
         Record::Step(step) => step,
-        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) => panic!("the record is not a step"),
+        Record::Withdrawn(..) | Record::Ended(..) | Record::Merge(_) | Record::Digest(_) => {
+            panic!("the record is not a step")
+        }
     }
 }
 

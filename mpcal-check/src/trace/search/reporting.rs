@@ -4,6 +4,7 @@
 use super::{Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::model::report;
+use crate::trace::contradiction::Contradiction;
 use crate::trace::schedule::Event;
 use crate::trace::{Divergence, StepId, UnmatchedStep};
 
@@ -48,13 +49,17 @@ impl TraceSearch<'_> {
             next.extend(stuck.into_iter().map(|(_, n, why)| (Event::new(n, cut[n] as usize), why)));
             components.extend(self.model.components(state).iter().map(ToString::to_string));
         }
-        if let Some(contradiction) = self.problem.contradiction() {
-            next.retain(|(step, _)| *step != contradiction.step);
-            next.insert(0, (contradiction.step, contradiction.why.clone()));
+        if let Some(Contradiction { step, why, has_location }) = self.problem.contradiction() {
+            let why = match next.iter().position(|(own, _)| own == step).map(|at| next.remove(at)) {
+                Some((_, reached)) if !has_location => reached,
+                Some(_) => why.clone(),
+                None => format!("{why} (this step comes later, but it matches in no interleaving)"),
+            };
+            next.insert(0, (*step, why));
         }
         let unmatched = |(step, why): (Event, String)| UnmatchedStep {
             process: self.model.process_name(step.lane()),
-            label: self.logs.of(step.lane())[step.index()].label.to_string(),
+            label: self.logs.step(step).label.to_string(),
             number: step.index() + 1,
             why,
         };
@@ -74,10 +79,14 @@ impl TraceSearch<'_> {
         let (accesses, open) = (step.accesses(), &self.problem.open);
         let TraceState { globals, processes } = &*self.with_open_reads(n, state, &accesses);
         let why = self.model.program().explain_mismatch(self.model.sources(), globals, &processes[n], &accesses, open);
-        let mut senders = self.problem.causality.messages.sources(Event::new(n, cut[n] as usize)).map(|(_, step)| step);
+        let (messages, event) = (&self.problem.causality.messages, Event::new(n, cut[n] as usize));
+        let mut senders = messages.sources(event).map(|(_, step)| step);
         Some(match (why, senders.find(|step| step.lane() != n && cut[step.lane()] as usize <= step.index())) {
             (None, _) => {
                 (Role::Enabled, "the step can be taken, but then the steps of other processes do not match".to_owned())
+            }
+            (Some(why), _) if messages.unsent().any(|(step, ..)| step == event) => {
+                (Role::Mismatched, format!("{why}; the step reads a message that no recorded step sends"))
             }
             (Some(why), None) => (Role::Mismatched, why),
             (Some(_), Some(send)) => {

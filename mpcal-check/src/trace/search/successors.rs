@@ -8,6 +8,7 @@ use mpcal_values::Value;
 
 use super::{Candidate, Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
+use crate::trace::causality::Order;
 use crate::trace::schedule::Event;
 use crate::trace::Step;
 
@@ -67,10 +68,13 @@ impl<'m> TraceSearch<'m> {
         };
         let free = (0..process_count).filter(is_free).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
-            let left = self.in_doubt_count(*n, cut);
-            left > 0 && (*n >= process_count || self.crashes.can_restart(*n, state, cut[*n] as usize + left))
+            let at = cut[*n] as usize;
+            let (left, replicas) = (self.logs.in_doubt_count(*n, at), &self.problem.causality.replicas);
+            left > 0
+                && (self.heuristics.order == Order::Time || !replicas.has_survivor(Event::new(*n, at), left))
+                && self.crashes.can_restart(*n, state, at + left)
         };
-        let undone = (0..cut.len()).filter(is_undone);
+        let undone = (0..process_count).filter(is_undone);
         let (lost, undone): (Vec<_>, Vec<_>) = undone.partition(|n| self.is_next_step_undone(*n, cut));
         let (lost, undone) = (lost.into_iter().map(Candidate::Undone), undone.into_iter().map(Candidate::Undone));
         crashed.into_iter().chain(lost).chain(near).chain(undone).chain(free).collect()
@@ -105,14 +109,6 @@ impl<'m> TraceSearch<'m> {
         self.crashes.is_first_undone(n, cut[n] as usize)
     }
 
-    /// Returns how many of the next events of lane `n` may have been undone by a crash.
-    fn in_doubt_count(&self, n: usize, cut: &Cut) -> usize {
-        match n.checked_sub(self.logs.steps.len()) {
-            None => self.logs.in_doubt_count(n, cut[n] as usize),
-            Some(replica) => self.problem.causality.replicas.in_doubt_count(replica, cut[n] as usize),
-        }
-    }
-
     /// Executes the step `candidate` from a search node.
     pub(super) fn successors(
         &mut self,
@@ -124,7 +120,7 @@ impl<'m> TraceSearch<'m> {
             Candidate::Unrecorded(n) => (Transition::Unrecorded(n), self.unrecorded_states(n, state)),
             Candidate::Restart(n) => (Transition::Unrecorded(n), self.restarted_states(n, state, cut)),
             Candidate::Undone(n) => {
-                after[n] += self.in_doubt_count(n, cut) as u32;
+                after[n] += self.logs.in_doubt_count(n, cut[n] as usize) as u32;
                 (Transition::Skipped, vec![state.clone()])
             }
             Candidate::Merge(n) => {
@@ -141,8 +137,8 @@ impl<'m> TraceSearch<'m> {
                 after[n] += 1;
                 let (step, states) = (Event::new(n, cut[n] as usize), self.recorded_states(n, state, cut, is_greedy));
                 has_other_effects = states.1;
-                if !states.0.is_empty() {
-                    self.merges.on_step(replicas, step, state);
+                if let Some(next) = states.0.last() {
+                    self.merges.on_step(replicas, step, [state, next]);
                 }
                 (Transition::Recorded(step), states.0)
             }
