@@ -10,8 +10,8 @@ use crate::model::system::{select, StateVector};
 use crate::store::frontier::Frontier;
 use crate::store::visited::{InsertScratch, VisitedEntry, VisitedSet};
 
-/// The number of entries in the table of recently generated states. It is small enough for the table to fit into the
-/// CPU cache.
+/// The maximum number of entries in the table of recently generated states. It is small enough for the table to fit
+/// into the CPU cache.
 const RECENT: usize = 1 << 13;
 
 /// A filter that discards the successor states that the search has already visited. Each thread has its own filter, and
@@ -60,8 +60,10 @@ impl Deduplicator {
     /// `candidates`.
     #[inline(never)]
     fn prefilter(&mut self, steps: &[CompactTransition], ExpansionView { expansion, deltas }: ExpansionView<'_>) {
-        self.recent.resize(RECENT, VisitedEntry::default());
-        let (keys, recent) = (&expansion.keys[..], &mut self.recent[..RECENT]);
+        // Each level starts with a new filter, so the table grows with its use: a deep search has many tiny levels.
+        let mask = (self.recent.len() + 8 * steps.len()).next_power_of_two().min(RECENT) - 1;
+        self.recent.resize(mask + 1, VisitedEntry::default());
+        let (keys, recent) = (&expansion.keys[..], &mut self.recent[..=mask]);
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.successors.resize(steps.len(), VisitedEntry::default());
         self.may_be_new.resize(steps.len(), false);
@@ -72,7 +74,7 @@ impl Deduplicator {
         }
         for (found, may_be_new) in self.successors.iter().zip(&mut self.may_be_new) {
             *may_be_new &=
-                !std::mem::replace(&mut recent[found.high_bits() as usize % RECENT], *found).is_same_state(*found);
+                !std::mem::replace(&mut recent[found.high_bits() as usize & mask], *found).is_same_state(*found);
         }
         select(self.may_be_new.iter().copied(), &mut self.candidates);
     }

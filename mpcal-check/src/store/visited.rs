@@ -12,6 +12,7 @@
 
 pub(crate) mod runs;
 
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -350,16 +351,19 @@ impl VisitedSet {
             .within([state.high_bits(); 2].into())?
             .into_iter()
             .filter(|entry| entry.is_same_state(VisitedEntry::new(state, None)));
-        let (mut open, mut paths): (Vec<_>, _) = (last.map(|entry| vec![entry]).collect(), Vec::new());
-        while let Some(path) = open.pop().filter(|_| paths.len() < MAX_PATHS) {
-            match path.last().and_then(|first| first.parent_range()) {
-                Some(before) => {
-                    let mut before = self.within(before)?;
-                    // The parent links of a corrupt or forged checkpoint may form a cycle.
-                    before.retain(|entry| !path.iter().any(|known| known.is_same_state(*entry)));
-                    open.extend(before.into_iter().map(|entry| [&path[..], &[entry]].concat()));
-                }
-                None => paths.push(path.into_iter().rev().collect()),
+        // A depth-first search, in which each open entry has the length of the path that it continues.
+        let mut open: Vec<_> = last.map(|entry| (0, entry)).collect();
+        let (mut path, mut on_path, mut paths) = (Vec::<VisitedEntry>::new(), HashSet::new(), Vec::new());
+        while let Some((length, entry)) = open.pop().filter(|_| paths.len() < MAX_PATHS) {
+            path.drain(length..).for_each(|left| _ = on_path.remove(&(left.0 >> PAYLOAD_BITS)));
+            // The parent links of a corrupt or forged checkpoint may form a cycle.
+            if !on_path.insert(entry.0 >> PAYLOAD_BITS) {
+                continue;
+            }
+            path.push(entry);
+            match entry.parent_range() {
+                Some(parents) => open.extend(self.within(parents)?.into_iter().map(|parent| (length + 1, parent))),
+                None => paths.push(path.iter().rev().copied().collect()),
             }
         }
         Ok(paths)
