@@ -68,6 +68,10 @@ struct ProductSearch<'f, 'a, W> {
     decisions: Vec<Decision>,
     /// The states of the product in the order of their discovery.
     entries: Vec<Entry>,
+    /// The number of entries that the breadth-first order has passed.
+    passed: u32,
+    /// The unexpanded entries that are [urgent](Self::is_urgent).
+    urgent: Vec<u32>,
     max_size: usize,
     on_found: &'f dyn Fn(),
 }
@@ -81,17 +85,17 @@ pub(super) fn satisfying<W: Worker>(
     on_found: &dyn Fn(),
 ) -> Result<Option<Behaviour>, Halt> {
     let (graph, max_size) = (cycles.evaluator.graph, cycles.formulas.size() + MAX_GROWTH);
-    let (obligations, decisions, entries) = Default::default();
+    let (obligations, indices, decisions, entries, passed, urgent) = Default::default();
     let mut search =
-        ProductSearch { cycles, obligations, indices: HashMap::default(), decisions, entries, max_size, on_found };
+        ProductSearch { cycles, obligations, indices, decisions, entries, passed, urgent, max_size, on_found };
     let Some(obligation) = search.obligation(formula)? else { return Ok(None) };
     for state in 0..graph.initial() {
         if let Some(found) = search.discover(Entry { state, obligation, parent: NONE, step: Step::stutter(state) })? {
             return Ok(Some(found));
         }
     }
-    let mut parent = 0;
-    while let Some(Entry { state, obligation, .. }) = search.entries.get(parent as usize).copied() {
+    while let Some(parent) = search.next_entry() {
+        let Entry { state, obligation, .. } = search.entries[parent as usize];
         let mut known = None;
         for (step, state) in Step::all_from(graph, state) {
             let (targets, reads_step) = match known.take() {
@@ -105,12 +109,30 @@ pub(super) fn satisfying<W: Worker>(
             }
             known = (!reads_step).then_some(targets);
         }
-        parent += 1;
     }
     Ok(None)
 }
 
 impl<W: Worker> ProductSearch<'_, '_, W> {
+    /// Returns `true` if `entry` is expanded depth-first. A path to a [dead end](super::dead_ends) need not be short, and
+    /// dead ends lie in the last levels of the graph.
+    #[inline]
+    fn is_urgent(&self, entry: Entry) -> bool {
+        self.cycles.is_touring_traps && self.obligations[entry.obligation as usize].acceptance.is_some()
+    }
+
+    /// Returns the index of the entry to expand next.
+    #[inline]
+    fn next_entry(&mut self) -> Option<u32> {
+        self.urgent.pop().or_else(|| loop {
+            let entry = *self.entries.get(self.passed as usize)?;
+            self.passed += 1;
+            if !self.is_urgent(entry) {
+                return Some(self.passed - 1);
+            }
+        })
+    }
+
     /// Returns the index of the obligation for `formula`, or `None` if no fair behaviour can satisfy it.
     fn obligation(&mut self, formula: FormulaId) -> Result<Option<u32>, Halt> {
         if let Some(known) = self.indices.get(&formula) {
@@ -167,6 +189,9 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
             visited.set(entry.state, true);
             if self.entries.len() == NONE as usize {
                 return Err(Halt::TooComplex);
+            }
+            if self.is_urgent(entry) {
+                self.urgent.push(self.entries.len() as u32);
             }
             self.entries.push(entry);
         }
