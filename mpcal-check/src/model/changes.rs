@@ -4,12 +4,15 @@
 
 use std::fmt;
 
-use mpcal_values::Value;
+use mpcal_values::{Set, Value};
 
 use crate::model::system::{Component, ComponentValue};
 
 /// The maximum length, in bytes, of a changed value, or of all variables of a process, that is printed in full.
 const MAX_FULL_LEN: usize = 80;
+
+/// The maximum number of elements that a set may lose for them to be compared with those that it gains.
+const MAX_COMPARED_ELEMENTS: usize = 32;
 
 const INDENT: &str = "    ";
 
@@ -54,12 +57,9 @@ fn write_change(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new
         (Some(Value::Seq(old)), Value::Seq(new)) => {
             write_sequence(f, path, &old.iter().collect::<Vec<_>>(), &new.iter().collect::<Vec<_>>())
         }
-        (Some(Value::Set(old)), Value::Set(new)) if old.iter().any(|element| new.contains(element)) => {
-            for (verb, from, other) in [("loses", old, new), ("gains", new, old)] {
-                let mut changed = from.iter().filter(|element| !other.contains(*element));
-                changed.try_for_each(|element| writeln!(f, "{path} {verb} {element}"))?;
-            }
-            Ok(())
+        (Some(Value::Set(old)), Value::Set(new)) if resembles(old, new) => {
+            let lost: Vec<_> = old.iter().filter(|element| !new.contains(*element)).collect();
+            write_set(f, path, lost, new.iter().filter(|element| !old.contains(*element)).collect())
         }
         (Some(Value::Function(old)), Value::Function(new)) if old.keys().any(|key| new.get(&key).is_some()) => {
             new.iter().try_for_each(|(key, new)| write_change(f, &part_name(path, &key), old.get(&key), new))?;
@@ -70,6 +70,44 @@ fn write_change(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new
             writeln!(f, "{path} has no {} any more", gone.join(", "))
         }
         _ => writeln!(f, "{path} = {whole}"),
+    }
+}
+
+/// Returns `true` if two sets have an element in common, or are small and have elements with equal parts.
+fn resembles(old: &Set<Value>, new: &Set<Value>) -> bool {
+    let is_small = old.len() <= MAX_COMPARED_ELEMENTS;
+    old.iter().any(|old| new.contains(old) || (is_small && new.iter().any(|new| equal_parts(old, new) > 0)))
+}
+
+/// Prints the elements that a set has lost and gained. A long element that resembles a lost one is printed as a change.
+fn write_set(f: &mut fmt::Formatter<'_>, path: &str, mut lost: Vec<&Value>, mut gained: Vec<&Value>) -> fmt::Result {
+    let mut changed = Vec::new();
+    gained.retain(|new| {
+        let is_compared = lost.len() <= MAX_COMPARED_ELEMENTS && new.to_string().len() > MAX_FULL_LEN;
+        let scores = lost.iter().enumerate().filter(|_| is_compared).map(|(at, old)| (equal_parts(old, new), at));
+        let best = scores.max().filter(|(count, _)| *count > 0);
+        changed.extend(best.map(|(_, at)| (lost.remove(at), *new)));
+        best.is_none()
+    });
+    lost.iter().try_for_each(|element| writeln!(f, "{path} loses {element}"))?;
+    for (old, new) in changed {
+        let (text, indentation) = (old.to_string(), &path[..path.len() - path.trim_start().len()]);
+        let more = if text.chars().nth(MAX_FULL_LEN).is_some() { "…" } else { "" };
+        writeln!(f, "{path} changes the element {text:.MAX_FULL_LEN$}{more}")?;
+        write_change(f, &format!("{indentation}{INDENT}element"), Some(old), new)?;
+    }
+    gained.iter().try_for_each(|element| writeln!(f, "{path} gains {element}"))
+}
+
+/// Returns the number of entries or elements that two values have in common. Records must have the same fields.
+fn equal_parts(old: &Value, new: &Value) -> usize {
+    match (old, new) {
+        (Value::Function(old), Value::Function(new)) if old.keys().eq(new.keys()) => {
+            old.iter().zip(new.iter()).filter(|((_, old), (_, new))| old == new).count()
+        }
+        (Value::Seq(old), Value::Seq(new)) => old.iter().zip(new.iter()).filter(|(old, new)| old == new).count(),
+        (Value::Set(old), Value::Set(new)) => old.iter().filter(|element| new.contains(*element)).count(),
+        _ => 0,
     }
 }
 
@@ -124,6 +162,16 @@ mod tests {
         ] {
             assert_eq!(changes(ComponentValue::Value(old), ComponentValue::Value(new)), format!("    {shown}\n"));
         }
+    }
+
+    #[test]
+    fn a_changed_element_of_a_set_shows_only_its_changed_part() {
+        let server =
+            |id: i64, last: i64| Value::record([("id", Value::Int(id)), ("log", sequence((id..50).chain([last])))]);
+        let [old, new] = [7, 8].map(|last| Value::Set([server(1, 0), server(2, last)].into_iter().collect()));
+        let shown = changes(ComponentValue::Value(old), ComponentValue::Value(new));
+        assert!(shown.starts_with("    x changes the element [id |-> 2, log |-> <<2, 3,"), "{shown}");
+        assert!(shown.ends_with("…\n        element.log[49] = 8\n") && shown.lines().count() == 2, "{shown}");
     }
 
     #[test]
