@@ -247,6 +247,7 @@ impl<'r> EvalContext<'r> {
     /// Binds a name for the rest of the execution path. An error is reported where the name is used.
     pub(super) fn bind(&mut self, id: BoundId, value: Eval<Handle>) {
         self.deferred.extend(value.as_ref().err().filter(|fault| fault.used_at.is_some()).cloned());
+        self.log_name(id, &value);
         self.session().bind(LocalId(id.0), value.map_err(deferred));
         if let Some(replay) = &mut self.replay {
             replay.bound.push((id, None));

@@ -9,6 +9,7 @@
 
 mod builtins;
 mod sets;
+mod witnesses;
 
 use std::sync::OnceLock;
 
@@ -16,6 +17,7 @@ use mpcal_values::operators as rt;
 use mpcal_values::{EvalError, Function, Seq, Set, Value};
 
 pub(super) use self::sets::Elements;
+pub(super) use self::witnesses::witnesses;
 use super::context::EvalContext;
 use super::inputs::{Input, Inputs};
 use super::program::Program;

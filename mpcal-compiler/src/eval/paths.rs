@@ -6,18 +6,23 @@
 use std::collections::HashMap;
 use std::ops::ControlFlow;
 
+use mpcal_eval::embedded::Handle;
 use mpcal_values::Value;
 
 use super::context::EvalContext;
+use super::direct::witnesses;
 use super::fault::{Eval, Fault};
 use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Transition};
-use crate::base::source::Span;
+use crate::base::source::{Sources, Span};
 use crate::ir::normal::{End, Section, Step};
 use crate::ir::resolved::{BoundId, Expr, ExprKind, Standard, Stmt, StmtKind, VariableId};
 
 /// The maximum number of paths that are tried for one step, including those that block.
 const MAX_PATHS: usize = 100_000;
+
+/// The number of characters after which a condition or a value is cut short in the description of a decision.
+const MAX_TEXT_LEN: usize = 80;
 
 /// One execution of a critical section that did not block.
 #[derive(Debug)]
@@ -29,6 +34,8 @@ pub struct Path {
     pub decisions: Vec<(Span, Decision)>,
     /// The accesses through mapping macros and the writes to global variables, in execution order.
     pub accesses: Vec<PathAccess>,
+    /// The elements that a `with` has chosen, or that satisfy a `\E` or a `\in` in an `await`.
+    pub witnesses: Vec<Value>,
 }
 
 /// The outcome of a branching statement.
@@ -41,6 +48,34 @@ pub enum Decision {
     Either(usize, usize),
     /// A `with` bound this name to this element.
     With(String, Value),
+}
+
+impl Decision {
+    /// Describes the decision in one short line, such as `x > 0 is TRUE`.
+    #[must_use]
+    pub fn describe(&self, sources: &Sources) -> String {
+        let short = |text: &str| {
+            let more = if text.chars().nth(MAX_TEXT_LEN).is_some() { "…" } else { "" };
+            format!("{text:.MAX_TEXT_LEN$}{more}")
+        };
+        match self {
+            Self::Condition(at, holds) => {
+                let words: Vec<_> = sources.slice(*at).split_whitespace().take(MAX_TEXT_LEN).collect();
+                format!("{} is {}", short(&words.join(" ")), Value::Bool(*holds))
+            }
+            Self::Either(chosen, count) => format!("either: branch {} of {count}", chosen + 1),
+            Self::With(name, value) => format!("with {name} = {}", short(&value.to_string())),
+        }
+    }
+
+    /// Returns the span of the condition, if the decision has one.
+    #[must_use]
+    pub fn condition(&self) -> Option<Span> {
+        match self {
+            Self::Condition(at, _) => Some(*at),
+            Self::Either(..) | Self::With(..) => None,
+        }
+    }
 }
 
 /// A read or write of a `ref` parameter.
@@ -76,6 +111,9 @@ pub(super) struct PathLog {
     /// Each decision with the span of its statement, if known, and a span to show if its arm has none.
     decisions: Vec<(Option<Span>, Span, Decision)>,
     accesses: Vec<PathAccess>,
+    witnesses: Vec<Value>,
+    /// The names that the path has bound in the session, latest last.
+    names: Vec<(BoundId, Handle)>,
     /// The values that the remaining accesses to mapped global variables must have, in reverse order.
     script: Option<Vec<Value>>,
 }
@@ -153,7 +191,7 @@ impl<'p> PathFinder<'p> {
             let script = logged.map(|values| values.iter().rev().cloned().collect());
             run.path = Some(Box::new(PathLog { script, ..PathLog::default() }));
             let result = run.block(&section.block);
-            let PathLog { decisions, accesses, script } = *run.path.take().unwrap_or_default();
+            let PathLog { decisions, accesses, witnesses, script, .. } = *run.path.take().unwrap_or_default();
             let result = match result {
                 Ok(()) if script.is_none_or(|rest| rest.is_empty()) => Some(Ok(run.transition())),
                 Ok(()) | Err(PathStop::Blocked) => None,
@@ -161,7 +199,7 @@ impl<'p> PathFinder<'p> {
             };
             if let Some(result) = result {
                 let decisions = decisions.into_iter().map(|decision| self.locate(decision)).collect();
-                paths.push(Path { result, decisions, accesses });
+                paths.push(Path { result, decisions, accesses, witnesses });
             }
             tried += 1;
             if tried == MAX_PATHS {
@@ -237,7 +275,34 @@ impl<'r> EvalContext<'r> {
         let value = self.path.as_ref().and_then(|_| element(self));
         if let (Some(log), Some(value)) = (&mut self.path, value) {
             let name = self.program.model.bound(bound).name.to_string();
+            log.witnesses.push(value.clone());
             log.decisions.push((None, set.span, Decision::With(name, value)));
+        }
+    }
+
+    /// Records the value of a bound name, which [`log_guard`](Self::log_guard) may need.
+    #[inline]
+    pub(super) fn log_name(&mut self, id: BoundId, value: &Eval<Handle>) {
+        if let (Some(log), Ok(value)) = (&mut self.path, value) {
+            log.names.push((id, *value));
+        }
+    }
+
+    /// Records the elements that make the condition of an `await` true.
+    #[inline]
+    pub(super) fn log_guard(&mut self, guard: &Expr) {
+        let Some(log) = &self.path else { return };
+        let mut names = Vec::new();
+        guard.any(&mut |e| {
+            if let ExprKind::Bound(id) = e.kind {
+                let handle = log.names.iter().rfind(|(own, _)| *own == id).map(|(_, handle)| *handle);
+                names.extend(handle.and_then(|handle| self.session().export(handle).ok()).map(|value| (id, value)));
+            }
+            false
+        });
+        let found = witnesses(self, guard, &names);
+        if let Some(log) = &mut self.path {
+            log.witnesses.extend(found);
         }
     }
 
@@ -310,10 +375,12 @@ impl<'r> EvalContext<'r> {
 
     /// Runs a mapping macro. The decisions of a standard macro are dropped, because its text is not among the sources.
     fn in_macro<T>(&mut self, target: &Referent, run: impl FnOnce(&mut Self) -> T) -> T {
-        let count = self.path.as_ref().map_or(0, |log| log.decisions.len());
+        let (count, witness_count) =
+            self.path.as_ref().map_or((0, 0), |log| (log.decisions.len(), log.witnesses.len()));
         let result = run(self);
         if let (Some(_), Some(log)) = (self.standard(target), &mut self.path) {
             log.decisions.truncate(count);
+            log.witnesses.truncate(witness_count);
         }
         result
     }

@@ -450,6 +450,7 @@ impl<'r> EvalContext<'r> {
                 if !self.truth(e)? && !self.matcher.as_mut().is_some_and(|matcher| matcher.passes_over(e.span)) {
                     return Err(PathStop::Blocked);
                 }
+                self.log_guard(e);
             }
             Step::Assert(e) => {
                 if !self.truth(e)? {
