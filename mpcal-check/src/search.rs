@@ -29,6 +29,8 @@ use self::liveness::{CutOff, Lasso, Property};
 use self::memory::MemoryWatch;
 use self::walks::{random_walks_until, Walks};
 use crate::model::report::{Report, State, Verdict};
+#[cfg(feature = "interpret")]
+use crate::model::system::Component;
 use crate::model::system::{Action, Failure, System, Worker};
 
 /// An error that prevented a search from reaching a verdict.
@@ -210,10 +212,34 @@ where
 #[derive(Default)]
 #[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only systems with source text are diagnosed"))]
 pub(crate) struct Details {
-    /// The name of the violated invariant, and the last state of its counterexample.
-    pub(crate) violated: Option<(Arc<str>, Vec<u32>)>,
+    /// The name of the violated invariant.
+    pub(crate) violated: Option<Arc<str>>,
+    /// The states of the counterexample.
+    pub(crate) states: Vec<Vec<u32>>,
     /// The liveness properties that pass only because of a constraint, or `None` if that has not been decided.
     pub(crate) cut_offs: Option<Vec<CutOff>>,
+}
+
+impl Details {
+    /// Decodes the counterexample for display, and keeps its states.
+    fn decode(&mut self, worker: &impl Worker, first: Vec<u32>, steps: Vec<(Action, Vec<u32>)>) -> Vec<State> {
+        let decoded = states(worker, &first, &steps);
+        self.states = std::iter::once(first).chain(steps.into_iter().map(|(_, state)| state)).collect();
+        decoded
+    }
+
+    /// Returns the name of the violated invariant, and the state that violates it.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn violation(&self) -> Option<(Arc<str>, Vec<u32>)> {
+        self.violated.clone().zip(self.states.last().cloned())
+    }
+
+    /// Returns the counterexample of `report`, with the components that `decode` gives to each state.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn redecoded(&self, report: &Report, decode: impl Fn(&[u32]) -> Vec<Component>) -> Vec<State> {
+        let state = |(shown, own): (&State, &Vec<u32>)| State { step: shown.step.clone(), components: decode(own) };
+        report.verdict.states().iter().zip(&self.states).map(state).collect()
+    }
 }
 
 /// Implements [`check`]. With a `continuation`, breadth-first search also reports the violations in its queue.
@@ -258,9 +284,9 @@ where
                 standstill = worker.standstill(last(&first, &steps));
             }
             if let Some(Failure::Invariant(name)) = &failure {
-                details.violated = Some((name.clone(), last(&first, &steps).to_vec()));
+                details.violated = Some(name.clone());
             }
-            Verdict::Violated(failure, states(&worker, &first, &steps))
+            Verdict::Violated(failure, details.decode(&worker, first, steps))
         }
         (None, None) => Verdict::Holds,
         (None, Some(mut liveness)) => {
@@ -282,10 +308,10 @@ where
                     if back_to.is_none() {
                         standstill = worker.standstill(last(&first, &steps));
                     }
-                    Verdict::Unmet(property, states(&worker, &first, &steps), back_to)
+                    Verdict::Unmet(property, details.decode(&worker, first, steps), back_to)
                 }
                 Err((failure, path)) => {
-                    let states = path.map(|(first, steps)| states(&worker, &first, &steps));
+                    let states = path.map(|(first, steps)| details.decode(&worker, first, steps));
                     Verdict::Violated(Some(failure), states.unwrap_or_default())
                 }
             }

@@ -31,6 +31,14 @@ pub struct Reason {
     pub holds: bool,
     /// The names that the formula binds, with their values.
     pub bindings: Vec<(Arc<str>, Value)>,
+    /// The operands of a [condition](ReasonKind::Condition) that depend on the state.
+    pub operands: Vec<Operand>,
+}
+
+impl Reason {
+    pub(crate) fn new(kind: ReasonKind, location: Location, holds: bool) -> Self {
+        Self { kind, location, holds, bindings: Vec::new(), operands: Vec::new() }
+    }
 }
 
 /// The role of a formula in an [`Explanation`].

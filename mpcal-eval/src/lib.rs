@@ -40,7 +40,7 @@ mod program;
 pub mod spec;
 mod value;
 
-pub use self::compile::{explain, Temporal};
+pub use self::compile::{explain, Decision, Path, PathFinder, Temporal};
 pub use self::difference::Difference;
 pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
 pub use self::host::Host;

@@ -64,6 +64,7 @@ mod permanent_faults;
 mod plan;
 mod recorder;
 mod seeds;
+mod source;
 mod targeted_faults;
 mod trace;
 mod upgrades;
@@ -92,8 +93,8 @@ use self::liveness::LivenessPlan;
 pub use self::permanent_faults::PermanentFault;
 use self::permanent_faults::PermanentFaults;
 pub use self::plan::{Fault, Faults, Plan};
-pub use self::recorder::SectionSource;
 pub use self::seeds::{check, CheckSummary};
+pub use self::source::{BranchFinder, BranchSource, RecordedStep, SectionSource};
 pub use self::targeted_faults::Trigger;
 pub use self::trace::Trace;
 pub use self::upgrades::Upgrade;
@@ -152,6 +153,11 @@ pub trait Invariants {
     fn sections(&self) -> Vec<SectionSource> {
         Vec::new()
     }
+
+    /// Returns the function that finds the branches of the last steps on that page. Default: `None`.
+    fn branch_finder(&self) -> Option<BranchFinder> {
+        None
+    }
 }
 
 impl<P: std::ops::Deref<Target: Invariants>> Invariants for P {
@@ -161,6 +167,10 @@ impl<P: std::ops::Deref<Target: Invariants>> Invariants for P {
 
     fn sections(&self) -> Vec<SectionSource> {
         (**self).sections()
+    }
+
+    fn branch_finder(&self) -> Option<BranchFinder> {
+        (**self).branch_finder()
     }
 }
 
@@ -424,7 +434,9 @@ impl Simulation {
     /// not expose.
     pub fn invariants_of(&mut self, model: &(impl Invariants + ?Sized)) -> &mut Self {
         self.checks.observers.push(model.observer());
-        self.checks.recorder.iter().for_each(|recorder| recorder.lock().add_sections(model.sections()));
+        if let Some(recorder) = &self.checks.recorder {
+            recorder.lock().add_model(model.sections(), model.branch_finder());
+        }
         self
     }
 

@@ -74,11 +74,11 @@ pub struct Step {
     pub time: Option<f64>,
     /// The statement that failed or blocked.
     pub span: Option<SpanId>,
-    /// The branches that the step took, in execution order, each with a description.
-    pub branches: Vec<(SpanId, String)>,
+    /// The branches that the step took, in execution order.
+    pub branches: Vec<Branch>,
     /// The reads and writes, in execution order.
     pub accesses: Vec<Access>,
-    /// The elements that `with` statements chose. Choosing a message receives it, even if it stays in its set.
+    /// The elements that a `with` or a guard has chosen. Choosing a message receives it, even if it stays in its set.
     pub chosen: Vec<Value>,
     /// The steps whose messages this step is known to receive. They tell equal messages in a step log apart.
     pub senders: Vec<usize>,
@@ -86,6 +86,24 @@ pub struct Step {
     pub values: Vec<(VariableId, Value)>,
     /// `true` if the process crashes in this step, so that the messages that disappear are lost.
     pub is_crash: bool,
+}
+
+/// A branch that a step has taken.
+#[derive(Clone, Debug, Serialize)]
+pub struct Branch {
+    span: SpanId,
+    text: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    condition: Option<SpanId>,
+}
+
+impl Branch {
+    /// Creates a branch with the description `text`. `span` is the arm or the set that was chosen, and `condition` is
+    /// the expression that has selected the arm, if there is one.
+    #[must_use]
+    pub fn new(span: SpanId, text: String, condition: Option<SpanId>) -> Self {
+        Self { span, text, condition }
+    }
 }
 
 /// A read or write of a `ref` parameter.
@@ -326,12 +344,6 @@ pub(crate) struct Variable {
     pub(crate) lane: Option<LaneId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) initial: Option<Json>,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct Branch {
-    pub(crate) span: SpanId,
-    pub(crate) text: String,
 }
 
 /// A step as the document stores it: with changes instead of values.

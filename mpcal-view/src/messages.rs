@@ -55,6 +55,8 @@ pub(crate) struct Ledger {
     candidates: Vec<Candidate>,
     /// The candidates in transit, oldest first, by value and then by channel and path.
     in_transit: HashMap<Value, BTreeMap<(usize, Vec<Value>), VecDeque<usize>>>,
+    /// The channels in which a process has read at the index of another one. Their indices are not addresses.
+    shared: HashSet<usize>,
     /// The latest received candidate of each link, which is a sender, a channel and a path. Only `accesses` uses it.
     latest: HashMap<(LaneId, usize, Vec<Value>), usize>,
 }
@@ -116,7 +118,8 @@ impl Ledger {
             Value::Seq(parts) if !self.processes.contains_key(key) => parts.iter().collect(),
             key => vec![key],
         });
-        named.or_else(|| keys.filter(|key| Some(*key) != own).find_map(|key| self.processes.get(key).copied()))
+        let mut keys = keys.filter(|key| Some(*key) != own && !self.shared.contains(&candidate.channel));
+        named.or_else(|| keys.find_map(|key| self.processes.get(key).copied()))
     }
 
     /// Returns the messages, in the order in which they were sent.

@@ -1,6 +1,7 @@
 //! [`Run`], the builder of a document. It interns labels and source ranges, and turns each step's values into a delta.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
+use std::path::Path;
 
 use mpcal_values::Value;
 
@@ -24,6 +25,8 @@ pub struct Run {
     ledger: Ledger,
     /// The names of the groups, in the order in which the page shows them.
     groups: Vec<String>,
+    /// The absolute paths that the document must not reveal.
+    private_paths: BTreeSet<String>,
 }
 
 impl Run {
@@ -55,6 +58,7 @@ impl Run {
             values: Vec::new(),
             ledger: Ledger::default(),
             groups: Vec::new(),
+            private_paths: BTreeSet::new(),
         }
     }
 
@@ -63,8 +67,18 @@ impl Run {
         self.document.facts.push((name.to_owned(), value.into()));
     }
 
-    /// Returns the id of the source file `name`. Calls `text` if the file is new.
+    /// Makes the document name the file at `path` without its directory, if the path is absolute. A page is meant to
+    /// be shared, and a directory can reveal a user's name.
+    pub fn hide_directory(&mut self, path: &str) {
+        if Path::new(path).is_absolute() && !self.private_paths.contains(path) {
+            self.private_paths.insert(path.to_owned());
+        }
+    }
+
+    /// Returns the id of the source file `name`, and [hides its directory](Self::hide_directory). Calls `text` if the
+    /// file is new.
     pub fn source(&mut self, name: &str, text: impl FnOnce() -> String) -> SourceId {
+        self.hide_directory(name);
         let sources = &mut self.document.sources;
         SourceId(sources.iter().position(|source| source.name == name).unwrap_or_else(|| {
             sources.push(SourceRecord { name: name.to_owned(), text: text() });
@@ -163,10 +177,17 @@ impl Run {
             text: step.text.clone(),
             time: step.time,
             span: step.span,
-            branches: step.branches.iter().map(|(span, text)| Branch { span: *span, text: text.clone() }).collect(),
+            branches: step.branches.clone(),
             // The changes already show a write to a plain variable.
             accesses: step.accesses.iter().filter(|own| own.is_mapped || own.effect.is_none()).map(access).collect(),
             changes,
+        }
+    }
+
+    /// Sets the branches of the step with the index `step`, if they are found only after it was pushed.
+    pub fn set_branches(&mut self, step: usize, branches: Vec<Branch>) {
+        if let Some(step) = self.document.steps.get_mut(step) {
+            step.branches = branches;
         }
     }
 
@@ -189,7 +210,19 @@ impl Run {
         if !self.groups.is_empty() {
             sort_lanes(&mut self.document, &self.groups);
         }
+        self.private_paths.iter().for_each(|path| remove_directory(&mut self.document, path));
         self.document
+    }
+}
+
+/// Replaces `path` with its file name wherever the document describes the run. The model's text and values are kept.
+fn remove_directory(document: &mut Document, path: &str) {
+    let Document { title, facts, outcome, sources, steps, .. } = document;
+    let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
+    let texts = [title, &mut outcome.summary].into_iter().chain(&mut outcome.details);
+    let texts = texts.chain(facts.iter_mut().map(|(_, text)| text)).chain(sources.iter_mut().map(|own| &mut own.name));
+    for text in texts.chain(steps.iter_mut().filter_map(|step| step.text.as_mut())).filter(|text| text.contains(path)) {
+        *text = text.replace(path, &name);
     }
 }
 

@@ -1,7 +1,8 @@
 //! The page that `--html` writes and `explore` serves: turns a behaviour of a model into a run of `mpcal-view`.
 //!
 //! A behaviour has only states. For an MPCal model, `processes` repeats each step in the interpreter to find its branches,
-//! reads and writes. For a plain specification, `actions` names each step, and gives a translated algorithm its processes.
+//! reads and writes. For a plain specification, `actions` finds them in the next-state relation, and gives a translated
+//! algorithm its processes.
 
 mod actions;
 mod listing;
@@ -12,9 +13,10 @@ mod tlc_value;
 
 use std::path::Path;
 
-use mpcal_check::{Component, State};
+use mpcal_check::{Component, Specification, State};
 use mpcal_compiler::eval::Program;
-use mpcal_compiler::{Sources, Span};
+use mpcal_compiler::Sources;
+use mpcal_eval::spec::Spec;
 use mpcal_view::{Document, Fault, FaultKind, Origin, Run, Step};
 
 use self::actions::Actions;
@@ -27,13 +29,15 @@ use super::{report, Exit, MessageFormat};
 pub(super) enum Model<'m> {
     /// An MPCal model, whose states list the global variables and then the processes.
     Archetypes(&'m Program),
-    /// A plain specification, with a function that finds the definition of an action such as `Send(1)`.
-    Plain(&'m dyn Fn(&str) -> Option<Span>),
+    /// A plain specification that the built-in checker runs.
+    Plain(&'m Specification),
+    /// A plain specification whose actions have the names that TLC prints, or `None` if it did not compile.
+    Printed(Option<&'m Spec>),
 }
 
 enum Narrator<'m> {
     Processes(Box<Processes<'m>>),
-    Actions(Actions<'m>),
+    Actions(Box<Actions<'m>>),
 }
 
 /// A page under construction.
@@ -52,7 +56,8 @@ impl<'m> Page<'m> {
         let listing = Listing::new(sources, &mut run);
         let narrator = match model {
             Model::Archetypes(program) => Narrator::Processes(Box::new(Processes::new(program))),
-            Model::Plain(locate) => Narrator::Actions(Actions::new(locate)),
+            Model::Plain(system) => Narrator::Actions(Box::new(Actions::new(Some(system), Some(system.spec())))),
+            Model::Printed(spec) => Narrator::Actions(Box::new(Actions::new(None, spec))),
         };
         Self { run, listing, narrator, state: Vec::new() }
     }
@@ -122,15 +127,25 @@ impl<'m> Page<'m> {
     }
 }
 
-/// Fails if the directory of the requested page does not exist, so that a long search is not wasted.
+/// Fails if the requested page cannot or must not be written to `path`, so that a long search is not wasted.
 pub(super) fn check_destination(path: Option<&Path>, format: MessageFormat) -> Result<(), Exit> {
-    match path.filter(|path| !super::files::directory(path).is_dir()) {
-        Some(path) => Err(report::error(format, Some(path), "the directory of this file does not exist", None)),
-        None => Ok(()),
-    }
+    let Some(path) = path else { return Ok(()) };
+    // In `trace show --html *.steps`, the first log takes the place of the page.
+    let is_input = path.extension().is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|input| own == *input));
+    let (problem, help) = if is_input {
+        ("the page must not replace a model or a step log", Some("name a file for the page, as in `--html run.html`"))
+    } else if path.is_dir() {
+        ("this is a directory", Some("name a file for the page, as in `--html run.html`"))
+    } else if !super::files::directory(path).is_dir() {
+        ("the directory of this file does not exist", None)
+    } else {
+        return Ok(());
+    };
+    Err(report::error(format, Some(path), problem, help))
 }
 
 /// Writes the page of `document` to `path`.
 pub(super) fn write(path: &Path, document: &Document, format: MessageFormat) -> Result<(), Exit> {
+    check_destination(Some(path), format)?;
     std::fs::write(path, document.html()).map_err(|error| report::error(format, Some(path), &error.to_string(), None))
 }

@@ -134,8 +134,8 @@ pub(super) struct Verify {
     itf: Option<PathBuf>,
     /// Write the result to this file as an HTML page, with the counterexample as a sequence diagram.
     ///
-    /// The page is self-contained and includes the model's text. It shows the variables, so the configuration's `ALIAS`
-    /// is not applied.
+    /// The page is self-contained and includes the model's text. It shows the variables, even if the configuration has an
+    /// `ALIAS`.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Write the counterexample, if any, to this file as a Rust regression test.
@@ -254,7 +254,7 @@ impl Verify {
 
     /// Returns `false` if a requested file needs the real states, which the configuration's `ALIAS` would hide.
     fn shows_alias(&self) -> bool {
-        self.test.is_none() && self.itf.is_none() && self.html.is_none()
+        self.test.is_none() && self.itf.is_none()
     }
 
     /// Returns the directory for spill files: that of the checkpoint, or else the current directory.

@@ -97,9 +97,8 @@ impl Walk {
         let warnings = || report::apply_deny(config, system.warnings());
         let mut walk = start(&system).map_err(fail)?;
         let exit = interact(&mut walk, false, compilation.sources(), warnings, format)?;
-        let (locate, explain) =
-            (|action: &str| system.action_span(action), |name: &str, state: &[u32]| system.explain(name, state));
-        self.write_page(&walk, compilation.sources(), Model::Plain(&locate), &explain, format).map(|()| exit)
+        let explain = |name: &str, state: &[u32]| system.explain(name, state);
+        self.write_page(&walk, compilation.sources(), Model::Plain(&system), &explain, format).map(|()| exit)
     }
 
     fn write_page<W: Worker>(

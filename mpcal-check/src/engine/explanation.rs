@@ -9,7 +9,7 @@ use mpcal_values::Value;
 use super::excerpt::{shortened, Excerpt};
 use crate::model::changes::part_name;
 
-/// The number of characters after which the value of a bound name is cut short in the text.
+/// The number of characters after which the value of a bound name, or of an operand of a condition, is cut short in the text.
 const MAX_BINDING_LEN: usize = 120;
 
 /// The number of characters after which the value of an operand is cut short in the text.
@@ -40,13 +40,16 @@ pub struct ExplanationStep {
     pub holds: bool,
     /// The values of a quantifier's names or of a definition's parameters.
     pub bindings: Vec<(String, Value)>,
+    /// The source text and the value of each operand of a condition that depends on the state.
+    pub values: Vec<(String, Value)>,
 }
 
 impl Explanation {
     /// Adds the text from `sources` to the evaluator's explanation.
     #[must_use]
     pub fn new(explanation: mpcal_eval::Explanation, sources: &Sources) -> Self {
-        let step = |Reason { kind, location, holds, bindings, .. }| {
+        let mut steps = Vec::new();
+        for Reason { kind, location, holds, bindings, operands, .. } in explanation.reasons {
             let (kind, number) = match kind {
                 ReasonKind::Definition => ("definition", None),
                 ReasonKind::Conjunct(number) => ("conjunct", Some(number)),
@@ -56,20 +59,27 @@ impl Explanation {
                 _ => ("formula", None),
             };
             let bindings = bindings.into_iter().map(|(name, value)| (name.to_string(), value)).collect();
-            ExplanationStep { kind, number, excerpt: Excerpt::at(sources, location), holds, bindings }
-        };
-        let steps: Vec<_> = explanation.reasons.into_iter().map(step).collect();
-        let mut values = Vec::new();
-        for Operand { location, path, is_element, value, .. } in explanation.operands {
-            let part = path.iter().fold(Excerpt::at(sources, location).text, |whole, key| part_name(&whole, key));
-            let entry = (if is_element { format!("an element of {part}") } else { part }, value);
-            let is_bound = steps.iter().any(|step| step.bindings.contains(&entry));
-            if !is_bound && entry.0 != entry.1.to_string() && !values.contains(&entry) {
-                values.push(entry);
-            }
+            let (excerpt, mut values) = (Excerpt::at(sources, location), named(operands, &steps, sources));
+            // A true condition such as `pc[w] = "add"` already shows its operand.
+            values.retain(|(name, value)| excerpt.text != format!("{name} = {value}"));
+            steps.push(ExplanationStep { kind, number, excerpt, holds, bindings, values });
         }
-        Self { steps, values }
+        Self { values: named(explanation.operands, &steps, sources), steps }
     }
+}
+
+/// Returns the source text and the value of each operand that is neither a literal nor a name that `steps` bind.
+fn named(operands: Vec<Operand>, steps: &[ExplanationStep], sources: &Sources) -> Vec<(String, Value)> {
+    let mut values = Vec::new();
+    for Operand { location, path, is_element, value, .. } in operands {
+        let part = path.iter().fold(Excerpt::at(sources, location).text, |whole, key| part_name(&whole, key));
+        let entry = (if is_element { format!("an element of {part}") } else { part }, value);
+        let is_bound = steps.iter().any(|step| step.bindings.contains(&entry));
+        if !is_bound && entry.0 != entry.1.to_string() && !values.contains(&entry) {
+            values.push(entry);
+        }
+    }
+    values
 }
 
 impl fmt::Display for ExplanationStep {
@@ -100,6 +110,9 @@ impl fmt::Display for Explanation {
                 }
                 Some(_) => write!(f, "\n    {}: {step}", step.excerpt)?,
                 None => write!(f, "    {}: {step}", step.excerpt)?,
+            }
+            for (name, value) in &step.values {
+                write!(f, "\n        {name} = {}", shortened(value.to_string(), MAX_BINDING_LEN))?;
             }
         }
         writeln!(f)?;

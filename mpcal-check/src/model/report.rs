@@ -64,11 +64,16 @@ impl Verdict {
     /// Returns the counterexample's states as human-readable text, which is empty if there is no counterexample.
     #[must_use]
     pub fn behaviour(&self) -> impl fmt::Display + '_ {
-        let states = match self {
+        fmt::from_fn(move |f| write_states(f, self.states()))
+    }
+
+    /// Returns the counterexample's states, of which there are none if there is no counterexample.
+    #[must_use]
+    pub fn states(&self) -> &[State] {
+        match self {
             Self::Holds => &[],
-            Self::Violated(_, states) | Self::Unmet(_, states, _) => &states[..],
-        };
-        fmt::from_fn(move |f| write_states(f, states))
+            Self::Violated(_, states) | Self::Unmet(_, states, _) => states,
+        }
     }
 }
 

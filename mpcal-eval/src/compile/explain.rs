@@ -164,22 +164,21 @@ impl<'s> Compiler<'s> {
         let free = self.analysis.term(self.spec, t.term).free.clone();
         let bindings = self.bindings(free, t);
         if !bindings.is_empty() {
-            found.reasons.push(Reason { kind: ReasonKind::Quantifier, location: t.term.location, holds, bindings });
+            found.reasons.push(Reason { bindings, ..Reason::new(ReasonKind::Quantifier, t.term.location, holds) });
         }
         while found.reasons.len() < MAX_REASONS {
             let Some(inner) = self.deciding_part(t, holds, &mut found.reasons) else { break };
             (t, holds) = inner;
         }
-        let (kind, location) = (ReasonKind::Formula, t.term.location);
-        found.reasons.push(Reason { kind, location, holds, bindings: Vec::new() });
-        self.add_operands(t, Some(holds), &mut found.operands);
+        found.reasons.push(Reason::new(ReasonKind::Formula, t.term.location, holds));
+        self.add_operands(t, Some(holds), Level::Constant, &mut found.operands);
         found
     }
 
     /// Returns the part of `t` that gives it the value `holds`, with that part's value, and records why. Returns `None`
     /// if no single part does.
     fn deciding_part(&mut self, t: Scoped<'s>, holds: bool, reasons: &mut Vec<Reason>) -> Option<(Scoped<'s>, bool)> {
-        let reason = |kind, term: &Term, holds| Reason { kind, location: term.location, holds, bindings: Vec::new() };
+        let reason = |kind, term: &Term, holds| Reason::new(kind, term.location, holds);
         if let Some((callee, arguments)) = self.callee(t) {
             let body = self.inline(&callee, t, arguments, Level::Temporal);
             let bindings = self.bindings(callee.parameters.iter().copied(), body);
@@ -202,19 +201,19 @@ impl<'s> Compiler<'s> {
                 &parts[at]
             }
             (TermKind::Builtin(Builtin::Implies, operands), false) => {
-                reasons.push(reason(ReasonKind::Condition, &operands[0], true));
+                reasons.push(self.condition(t.with(&operands[0]), true));
                 &operands[1]
             }
             (TermKind::Builtin(Builtin::If, operands), _) => {
                 let condition = self.decide(t.with(&operands[0]))?;
-                reasons.push(reason(ReasonKind::Condition, &operands[0], condition));
+                reasons.push(self.condition(t.with(&operands[0]), condition));
                 &operands[if condition { 1 } else { 2 }]
             }
             (TermKind::Case(arms, other), _) => {
                 let mut values = arms.iter().map(|arm| (arm, self.decide(t.with(&arm.0))));
                 match values.find(|(_, value)| *value != Some(false)) {
                     Some(((guard, result), value)) => {
-                        reasons.push(reason(ReasonKind::Condition, guard, value?));
+                        reasons.push(self.condition(t.with(guard), value?));
                         result
                     }
                     None => other.as_deref()?,
@@ -235,6 +234,13 @@ impl<'s> Compiler<'s> {
             _ => return None,
         };
         Some((t.with(part), holds))
+    }
+
+    /// Returns the reason for the condition `t`, whose value is `holds`.
+    fn condition(&mut self, t: Scoped<'s>, holds: bool) -> Reason {
+        let mut reason = Reason::new(ReasonKind::Condition, t.term.location, holds);
+        self.add_operands(t, Some(holds), Level::State, &mut reason.operands);
+        reason
     }
 
     /// Binds the names of a quantifier to the first values for which `body` has the value `holds`, and returns the body.
@@ -260,14 +266,17 @@ impl<'s> Compiler<'s> {
         ids.into_iter().filter_map(binding).collect()
     }
 
-    /// Adds the operands of the comparisons in the formula `t` to `found`. `holds` is the formula's value, if it is known.
-    fn add_operands(&mut self, t: Scoped<'s>, holds: Option<bool>, found: &mut Vec<Operand>) {
+    /// Adds the operands of the comparisons in the formula `t` to `found`, except those below the level `lowest`.
+    /// `holds` is the formula's value, if it is known.
+    fn add_operands(&mut self, t: Scoped<'s>, holds: Option<bool>, lowest: Level, found: &mut Vec<Operand>) {
         let operands: Vec<_> = match &t.term.kind {
             TermKind::Builtin(Builtin::And | Builtin::Or | Builtin::Not | Builtin::Implies, parts) => {
-                return parts.iter().for_each(|part| self.add_operands(t.with(part), None, found));
+                return parts.iter().for_each(|part| self.add_operands(t.with(part), None, lowest, found));
             }
             TermKind::Builtin(builtin, operands)
-                if holds == Some(false) && self.add_culprits(t, *builtin, operands, found).is_some() =>
+                if holds == Some(false)
+                    && lowest == Level::Constant
+                    && self.add_culprits(t, *builtin, operands, found).is_some() =>
             {
                 return;
             }
@@ -281,7 +290,11 @@ impl<'s> Compiler<'s> {
             TermKind::ForAll(binders, _) | TermKind::Exists(binders, _) => binders.iter().map(|b| &b.set).collect(),
             _ => return,
         };
-        operands.into_iter().for_each(|operand| self.add_operand(t.with(operand), found));
+        for operand in operands.into_iter().map(|operand| t.with(operand)) {
+            if self.level(operand) >= lowest {
+                self.add_operand(operand, found);
+            }
+        }
     }
 
     fn add_operand(&mut self, t: Scoped<'s>, found: &mut Vec<Operand>) {

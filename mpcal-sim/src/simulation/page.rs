@@ -43,7 +43,10 @@ pub(super) fn write<T>(
     page.fact("seed", failed.seed.to_string());
     page.fact("simulated time", format!("{:.3}s", failed.simulated.as_secs_f64()));
     if step_count > max_steps {
-        page.fact("steps", format!("the last {max_steps} of {step_count}"));
+        page.fact(
+            "steps",
+            format!("only the last {max_steps} of {step_count}; MPCAL_SIMULATION_STEPS sets this limit"),
+        );
     }
     page.fact("to reproduce", command);
     let mut outcome = Outcome::new(OutcomeKind::Simulation, &failure);

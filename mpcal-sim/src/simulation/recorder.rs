@@ -3,38 +3,24 @@
 //! Recording inspects every step, which is slow. [`check`](super::check) therefore records only a repetition of the run
 //! that it reports, and only the end of a long one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_runtime::value::{steps, Value};
 use mpcal_runtime::{Inspection, StepEffects};
-use mpcal_view::{Access, FaultKind, LaneId, Origin, Run, SpanId, Step, StepKind};
+use mpcal_view::{Access, Branch, FaultKind, LaneId, Origin, Run, SourceId, SpanId, Step, StepKind};
 
-/// The source text of a critical section, which the page of a failed run shows with each of its steps.
-#[derive(Clone, Debug)]
-pub struct SectionSource {
-    archetype: String,
-    label: String,
-    file: String,
-    text: Arc<str>,
-    range: Range<(usize, usize)>,
-}
+use super::source::{BranchFinder, BranchSource, RecordedStep, SectionSource};
 
-impl SectionSource {
-    /// Describes the section `label` of `archetype`. `text` is the whole text of `file`, and `range` has the line and
-    /// column at which the section starts and ends, counted from 1.
-    #[must_use]
-    pub fn new(archetype: &str, label: &str, file: &str, text: Arc<str>, range: Range<(usize, usize)>) -> Self {
-        Self { archetype: archetype.to_owned(), label: label.to_owned(), file: file.to_owned(), text, range }
-    }
-}
+/// The number of steps at the end of a run whose branches are found. The interpreter must repeat each of them.
+const STEPS_WITH_BRANCHES: usize = 500;
 
 /// A process on a node.
 struct Process {
     lane: LaneId,
-    /// The label of its next step, or `None` if its previous step was not recorded.
-    label: Option<&'static str>,
+    /// Its state after its latest step, or `None` if that step was not recorded.
+    state: Option<Inspection>,
 }
 
 /// A fault and the nodes that it affects.
@@ -53,9 +39,12 @@ pub(super) struct Recorder {
     has_stopped: bool,
     /// The processes, by node and name.
     processes: BTreeMap<(String, String), Process>,
-    sections: BTreeMap<(String, String), SpanId>,
+    sections: BTreeMap<(String, String), (SourceId, SpanId)>,
+    branch_finders: Vec<BranchFinder>,
+    /// The last steps that have source text, each with its index in the run and its file.
+    last_steps: VecDeque<((usize, SourceId), RecordedStep)>,
     /// The reads and writes of the step that is reported next.
-    accesses: Vec<Access>,
+    accesses: Vec<steps::Access>,
     faults: Vec<NodeFault>,
     /// The latest event. The simulator logs each fault just before it takes effect.
     event: String,
@@ -76,6 +65,8 @@ impl Recorder {
             has_stopped: false,
             processes: BTreeMap::new(),
             sections: BTreeMap::new(),
+            branch_finders: Vec::new(),
+            last_steps: VecDeque::new(),
             accesses: Vec::new(),
             faults: Vec::new(),
             event: String::new(),
@@ -87,10 +78,11 @@ impl Recorder {
         self.nodes = nodes;
     }
 
-    pub(super) fn add_sections(&mut self, sections: Vec<SectionSource>) {
+    pub(super) fn add_model(&mut self, sections: Vec<SectionSource>, branch_finder: Option<BranchFinder>) {
+        self.branch_finders.extend(branch_finder);
         for SectionSource { archetype, label, file, text, range } in sections {
             let source = self.run.source(&file, || text.to_string());
-            self.sections.insert((archetype, label), self.run.span(source, range.start, range.end));
+            self.sections.insert((archetype, label), (source, self.run.span(source, range.start, range.end)));
         }
     }
 
@@ -113,7 +105,7 @@ impl Recorder {
 
     pub(super) fn effects(&mut self, effects: &StepEffects) {
         if self.is_recording() {
-            self.accesses = effects.accesses.iter().filter_map(Access::logged).collect();
+            self.accesses.clone_from(&effects.accesses);
         }
     }
 
@@ -123,28 +115,36 @@ impl Recorder {
             self.steps_to_skip = self.steps_to_skip.saturating_sub(u64::from(!is_start));
             return;
         }
-        let Inspection { name: archetype, process: id, label, variables, parameters } = inspect();
-        let name = format!("{archetype}({id})");
+        let after = inspect();
+        let name = format!("{}({})", after.name, after.process);
         let process = self.processes.entry((node.to_owned(), name.clone())).or_insert_with(|| Process {
-            lane: self.run.lane(name.clone(), Some(id), Some(node.to_owned())),
-            label: None,
+            lane: self.run.lane(name.clone(), Some(after.process.clone()), Some(node.to_owned())),
+            state: None,
         });
-        let (lane, taken) = (Some(process.lane), process.label.replace(label));
-        let mut step = Step::default();
+        let (lane, before) = (Some(process.lane), process.state.replace(after.clone()).filter(|_| !is_start));
+        let key = before.as_ref().map(|before| (before.name.to_owned(), before.label.to_owned()));
+        let (source, span) = key.and_then(|key| self.sections.get(&key).copied()).unzip();
+        let (mut step, mut accesses) = (Step::default(), Vec::new());
         (step.lane, step.time) = (lane, Some(at.as_secs_f64()));
         if is_start {
             (step.kind, step.text) = (Some(StepKind::Note), Some(format!("{name} starts")));
         } else {
-            let span = taken.and_then(|taken| self.sections.get(&(archetype.to_owned(), taken.to_owned())).copied());
-            step.label = Some(self.run.label(taken.unwrap_or("(a step)"), span));
-            step.accesses = std::mem::take(&mut self.accesses);
+            accesses = std::mem::take(&mut self.accesses);
+            step.label = Some(self.run.label(before.as_ref().map_or("(a step)", |before| before.label), span));
+            step.accesses = accesses.iter().filter_map(Access::logged).collect();
         }
-        let parameters = parameters.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        let pc = ("pc", mpcal_runtime::value::Value::Str(label.into()));
-        let values = std::iter::once(pc).chain(variables).chain(parameters);
+        let parameters = after.parameters.iter().filter_map(|(name, value)| Some((*name, value.clone()?)));
+        let pc = ("pc", Value::Str(after.label.into()));
+        let values = std::iter::once(pc).chain(after.variables.iter().cloned()).chain(parameters);
         let values: BTreeMap<_, _> = values.map(|(name, value)| (self.run.variable(name, lane), value)).collect();
         step.values = values.into_iter().collect();
-        self.run.push(step);
+        let index = self.run.push(step);
+        if let Some((source, before)) = source.zip(before) {
+            if self.last_steps.len() == STEPS_WITH_BRANCHES {
+                self.last_steps.pop_front();
+            }
+            self.last_steps.push_back(((index, source), RecordedStep { before, after, accesses }));
+        }
     }
 
     /// Begins a fault that the latest event has described. `key` identifies it for [`end_fault`](Self::end_fault).
@@ -168,8 +168,20 @@ impl Recorder {
         self.faults[index].fault.end = self.run.last();
     }
 
+    fn find_branches(&mut self) {
+        let (places, steps): (Vec<_>, Vec<_>) = self.last_steps.drain(..).unzip();
+        let found = self.branch_finders.iter().flat_map(|find| places.iter().zip(find(&steps)));
+        for (&(index, source), branches) in found.filter(|(_, branches)| !branches.is_empty()) {
+            let mut span = |range: Range<(usize, usize)>| self.run.span(source, range.start, range.end);
+            let branch = |BranchSource { text, arm, condition }| Branch::new(span(arm), text, condition.map(&mut span));
+            let branches = branches.into_iter().map(branch).collect();
+            self.run.set_branches(index, branches);
+        }
+    }
+
     /// Returns the run with its faults. A node that has run no archetype gets a lane of its own.
     pub(super) fn take_run(&mut self) -> Run {
+        self.find_branches();
         let mut run = std::mem::replace(&mut self.run, Run::new("", Origin::Simulation));
         let mut lanes: BTreeMap<&str, Vec<LaneId>> = BTreeMap::new();
         self.processes.iter().for_each(|((node, _), process)| lanes.entry(node).or_default().push(process.lane));

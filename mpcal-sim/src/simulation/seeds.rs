@@ -72,7 +72,8 @@ impl fmt::Display for CheckSummary {
 ///
 /// # Panics
 /// If a run fails. The message shows the run's last events, its seed, the shrunk fault plan, a command that
-/// reproduces the failure, and the path of an HTML page with the run's sequence diagram. Also panics if two runs with the same seed differ, or if a variable has an invalid value.
+/// reproduces the failure, and the path of an HTML page with the run's sequence diagram. Also panics if two
+/// runs with the same seed differ, or if a variable has an invalid value.
 pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary {
     // Earlier releases read these variables without the prefix.
     let variable = |name: &str| env::var(format!("MPCAL_{name}")).or_else(|_| env::var(name)).ok();

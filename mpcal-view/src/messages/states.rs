@@ -68,6 +68,13 @@ impl Ledger {
     /// Records the sends, receives and losses of an update. Appends the removed candidates to `taken`.
     fn update(&mut self, update: &Update<'_>, taken: &mut Vec<usize>) {
         let Update { channel, old, new, access, by, is_crash } = *update;
+        // A message is no evidence of a mailbox if others can read at its index, as in a log of slots.
+        if let Some([.., index]) = access.filter(|access| !access.is_write).map(|read| &read.indices[..]) {
+            let reads_collection = access.is_some_and(|read| !is_scalar(&read.value)) && old == new;
+            if reads_collection && self.processes.contains_key(index) && self.ids[by.0 .0].as_ref() != Some(index) {
+                self.shared.insert(channel);
+            }
+        }
         let mut difference = collections::compare(old, new, access);
         // A set of process ids, such as a set of votes, holds no messages.
         let is_message = |element: &Element| {
@@ -102,7 +109,13 @@ impl Ledger {
                 true => path.first().and_then(|to| entry(&write.value, to)) == Some(&value),
                 false => write.value == value,
             };
-            let is_posted = container == Container::Queue || write.is_some_and(is_written);
+            // A sequence that is never empty may instead be a history.
+            let was_empty = || {
+                path.iter()
+                    .try_fold(old, entry)
+                    .is_none_or(|queue| matches!(queue, Value::Seq(none) if none.is_empty()))
+            };
+            let is_posted = write.is_some_and(is_written) || (container == Container::Queue && was_empty());
             let index = self.send(channel, path, value, by);
             self.candidates[index].is_posted = is_posted;
         }

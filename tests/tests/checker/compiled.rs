@@ -10,6 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use mpcal_tests::page::{list, Page};
 use mpcal_tests::{root, text};
 use serde_json::json;
 
@@ -65,6 +66,21 @@ fn invariants_of_an_extending_module_are_checked() {
         let verify = |flag| verify_module(directory.path(), config, &format!("{flag} --include {INIT} HERE/MC.tla"));
         assert_eq!(verify("--compiled"), (Some(code), verify("").1));
     }
+}
+
+#[test]
+fn compiled_code_and_interpreter_write_the_same_page() {
+    let directory = with_fake_cargo();
+    let module = "---- MODULE MC ----\nEXTENDS counter\nLow == counter < 4\n====\n";
+    fs::write(directory.path().join("MC.tla"), module).expect("the file can be written");
+    let [compiled, interpreted] = ["--compiled", ""].map(|flag| {
+        let arguments = format!("{flag} --include {INIT} --html HERE/run{flag}.html HERE/MC.tla");
+        assert_eq!(verify_module(directory.path(), "INVARIANT Low", &arguments).0, Some(1));
+        Page::read(&directory.path().join(format!("run{flag}.html"))).0
+    });
+    assert!(list(&compiled["steps"]).iter().any(|step| step["branches"].is_array()), "{compiled}");
+    assert!(compiled["outcome"]["explanation"].is_array());
+    assert_eq!((&compiled["steps"], &compiled["outcome"]), (&interpreted["steps"], &interpreted["outcome"]));
 }
 
 #[test]

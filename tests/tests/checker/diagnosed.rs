@@ -73,6 +73,28 @@ fn both_engines_name_the_failing_conjunct_and_its_bound_values() {
 }
 
 #[test]
+fn a_condition_shows_the_values_that_it_reads() {
+    let module = Module::new(
+        r#"(* --mpcal M { variables role = <<"leader", "idle">>, term = <<4, 4>>;
+  process (p = 2) { a: role[2] := "leader"; } } *)
+Leader == "leader"
+One == \A a, b \in 1..2 : a < b /\ role[b] = Leader /\ term[a] = term[b] => role[a] # Leader"#,
+    );
+    for flags in ["", "--as-tla"] {
+        let lines = module.explanation("INVARIANT One", flags);
+        assert_eq!(lines[3..6], [r#"role[b] = "leader""#, "term[a] = 4", "term[b] = 4"], "{lines:?}");
+    }
+}
+
+#[test]
+fn an_algorithm_that_never_terminates_has_no_finding_for_that() {
+    let module =
+        Module::new(r"(* --mpcal M { variables x = 0; process (p = 1) { a: while (x < 5) { x := 1 - x; } } } *)");
+    let findings = module.findings("", "--as-tla");
+    assert!(matches!(&findings[..], [only] if only.starts_with("branch a ")), "{findings:?}");
+}
+
+#[test]
 fn explanations_end_at_the_offending_part() {
     let module = Module::new(
         r"VARIABLE r

@@ -9,6 +9,7 @@ use mpcal_check::{Interpreted, SearchOptions, Verdict};
 use mpcal_runtime::resource::{Family, Shared};
 use mpcal_runtime::{Error, MappingMacro, Node, PlainVariable, Section, StepResult};
 use mpcal_tests::fixtures;
+use mpcal_tests::page::{list, Page};
 
 use self::model::{Worker, WorkerParameters};
 
@@ -89,6 +90,26 @@ fn run<M: Invariants>(model: &M, nodes: &[&'static [i64]], binding: Binding) -> 
         Ok::<_, String>(())
     });
     run.outcome
+}
+
+#[test]
+fn the_page_of_a_failed_run_has_the_source_and_the_branches() {
+    let model = model_with("INVARIANT NeverAllDone");
+    let report = crate::faults::report(|mut simulation| {
+        simulation.node("n1", || workers(&[1, 2], Binding::Own));
+        simulation.faults(Faults::none()).invariants_of(&model).run(|_| async move {
+            tokio::time::sleep(SECOND).await;
+            Ok::<_, String>(())
+        })
+    });
+    let path = report.lines().find_map(|line| line.strip_prefix("to see the run, open ")).expect(&report);
+    let page = Page::read(path.as_ref());
+    let steps = list(&page.0["steps"]).iter().filter(|step| step["lane"] == 0);
+    let branches: Vec<_> = steps.flat_map(|step| list(&step["branches"])).collect();
+    let texts: Vec<_> = branches.iter().map(|branch| branch["text"].as_str().unwrap_or_default()).collect();
+    assert_eq!(texts, ["TRUE", "TRUE", "TRUE", "FALSE"].map(|value| format!("round < 3 is {value}")));
+    assert_eq!(page.text(&branches[0]["condition"]), "round < 3");
+    assert_eq!(page.0["sources"][0]["name"], "relay.tla");
 }
 
 #[test]

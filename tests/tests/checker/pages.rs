@@ -70,6 +70,7 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
         assert_eq!(branches, ["either: branch 2 of 2", "m.n > 0 is TRUE"]);
         assert!(page.text(&step["branches"][0]["span"]).starts_with("if (m.n > 0)"));
         assert!(page.text(&step["branches"][1]["span"]).starts_with("seen := m.n"));
+        assert_eq!(page.text(&step["branches"][1]["condition"]), "m.n > 0");
         let section = page.text(&page.0["labels"][1]["span"]);
         assert!(section.starts_with("serve: with") && section.contains("-1") && !section.contains("rest"), "{section}");
         let reasons = list(&page.0["outcome"]["explanation"]);
@@ -78,6 +79,72 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
     }
     let (page, _) = page(&directory, "verify --as-tla m.tla", "");
     assert_eq!(page.messages(), ["Process 1 -> Process 2: ping n=1"]);
+}
+
+#[test]
+fn a_guard_receives_the_message_that_satisfies_it() {
+    for guard in [r"\E m \in sent : m.n = wanted", "Has(wanted)", r#"[type |-> "go", n |-> wanted] \in sent"#] {
+        let model = format!(
+            r#"(* --mpcal m {{
+              variables sent = {{}};
+              define {{ Has(n) == \E m \in sent : m.n = n }}
+              process (a = 1) {{ put: sent := {{[type |-> "go", n |-> n] : n \in 7..8}}; }}
+              process (b = 2) {{ get: with (wanted = 8) {{ await {guard}; }}; stop: await FALSE; }}
+            }} *)"#
+        );
+        let directory = module(&model, "");
+        for command in ["verify m.tla", "verify --as-tla m.tla"] {
+            let mut messages = page(&directory, command, "").0.messages();
+            messages.retain(|message| message.contains("->"));
+            assert!(matches!(&messages[..], [only] if only.ends_with("go n=8")), "{guard}, {command}: {messages:?}");
+        }
+    }
+}
+
+#[test]
+fn the_history_of_a_replica_is_not_a_mailbox() {
+    let model = r"(* --mpcal m {
+      variables states = [n \in 1..2 |-> << [count |-> 0] >>];
+      process (node \in 1..2) { merge: states[3 - self] := Append(states[3 - self], [count |-> 1]); stop: await FALSE; }
+    } *)";
+    let (page, _) = page(&module(model, ""), "verify m.tla", "");
+    assert_eq!((page.steps().len(), page.messages()), (2, Vec::new()));
+}
+
+#[test]
+fn the_page_has_the_variables_and_no_directory_while_the_text_has_the_alias() {
+    let model = r"(* --mpcal m { variables x = 0; process (p = 1) { a: x := 7; b: assert x = 0; } } *)
+    Shown == [twice |-> 2 * x]";
+    let directory = module(model, "ALIAS Shown");
+    let file = directory.path().join("m.tla").display().to_string();
+    for flags in ["", "--as-tla "] {
+        let (page, output) = page(&directory, &format!("verify {flags}{file}"), "");
+        assert!(output.contains("twice = 14") && output.contains(&file), "{output}");
+        assert_eq!(page.values("x")[..2], [0, 7]);
+        assert!(page.0["sources"][0]["name"] == "m.tla" && !page.0.to_string().contains(&file), "{}", page.0);
+    }
+}
+
+#[test]
+fn a_step_of_a_plain_specification_has_its_branches() {
+    let model = r"VARIABLES x, y
+Init == x = 0 /\ y = 0
+Jump == x' \in {3} /\ y' = 2 /\ x = 1
+Step == /\ \/ x > 5 /\ x' = 0
+           \/ \E n \in 1..3 : x' = x + n
+        /\ IF x' < 3 THEN y' = 1 ELSE y' = IF x = 0 THEN 2 ELSE 3
+Next == Jump \/ Step
+Low == y < 2";
+    let (page, _) = page(&module(model, "INIT Init NEXT Next INVARIANT Low"), "verify m.tla", "");
+    let branches = list(&page.0["steps"][1]["branches"]).iter();
+    let branches: Vec<_> = branches.map(|own| format!("{} @ {}", own["text"], page.text(&own["span"]))).collect();
+    let expected = [
+        r#""disjunct 2 of 2" @ \E n \in 1..3 : x' = x + n"#,
+        r#""with n = 3" @ 1..3"#,
+        r#""x' < 3 is FALSE" @ y' = IF x = 0 THEN 2 ELSE 3"#,
+        r#""x = 0 is TRUE" @ 2"#,
+    ];
+    assert_eq!(branches, expected);
 }
 
 #[test]
@@ -207,6 +274,21 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
     let (page, _) = page(&directory, "trace check m.tla 1.steps", "");
     assert_eq!(page.steps(), ["Client(1) ask", "Server(2) serve (rejected)", "Server(2) rest (unchecked)"]);
     assert!(page.0["outcome"]["step"] == 2 && page.0["steps"][2]["text"].as_str().unwrap().contains("seen"));
+}
+
+#[test]
+fn a_page_does_not_replace_an_input() {
+    let directory = module(PING, "");
+    let log = log_of(&[("Server", 2, "rest", Vec::new())]);
+    ["1.steps", "2.steps"].into_iter().for_each(|file| write(&directory.path().join(file), &log));
+    for (arguments, file) in [("trace show --html 1.steps 2.steps", "1.steps"), ("verify --html m.cfg m.tla", "m.cfg")]
+    {
+        let before = fs::read(directory.path().join(file)).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+        let output = command.args(arguments.split(' ')).current_dir(directory.path()).output().unwrap();
+        assert!(!output.status.success() && text(&output).contains("must not replace"), "{}", text(&output));
+        assert_eq!(fs::read(directory.path().join(file)).unwrap(), before);
+    }
 }
 
 /// The browser tests open the page that this test leaves in the target directory.

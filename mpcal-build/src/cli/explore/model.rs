@@ -142,13 +142,9 @@ impl Model {
 
     /// Calls `look` with a page that has the states `behaviour`.
     fn with_page<T>(&self, file: &Path, behaviour: &[State], look: impl FnOnce(Page<'_>) -> T) -> T {
-        let locate = |action: &str| match &self.checker {
-            Checker::Plain(system) => system.action_span(action),
-            Checker::Archetypes(_) => None,
-        };
         let model = match &self.checker {
             Checker::Archetypes(own) => page::Model::Archetypes(&own.1),
-            Checker::Plain(_) => page::Model::Plain(&locate),
+            Checker::Plain(system) => page::Model::Plain(system),
         };
         let mut page = Page::new(file, Origin::Explore, &self.sources, model);
         page.extend(behaviour);

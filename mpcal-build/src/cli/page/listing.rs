@@ -2,13 +2,11 @@
 
 use std::path::Path;
 
+use mpcal_compiler::eval::Decision;
 use mpcal_compiler::{Source, Sources, Span};
-use mpcal_view::{abbreviate, Run, SourceId, SpanId};
+use mpcal_view::{Branch, Run, SourceId, SpanId};
 
 use crate::build_script::inputs;
-
-/// The maximum length of a piece of source text in a caption.
-const MAX_EXCERPT: usize = 60;
 
 pub(super) struct Listing<'s> {
     pub(super) sources: &'s Sources,
@@ -17,6 +15,7 @@ pub(super) struct Listing<'s> {
 impl<'s> Listing<'s> {
     /// Creates a listing, and embeds the model's own file.
     pub(super) fn new(sources: &'s Sources, run: &mut Run) -> Self {
+        sources.files().for_each(|file| run.hide_directory(&file.path));
         if !sources.model().text.is_empty() {
             embed(run, sources.model());
         }
@@ -29,10 +28,10 @@ impl<'s> Listing<'s> {
         run.span(source, file.line_column(span.start), file.line_column(span.end))
     }
 
-    /// Returns the text of `span` in one short line.
-    pub(super) fn excerpt(&self, span: Span) -> String {
-        let words: Vec<_> = self.sources.slice(span).split_whitespace().take(MAX_EXCERPT).collect();
-        abbreviate(&words.join(" "), MAX_EXCERPT)
+    /// Describes the `decision` for the arm or set at `arm`.
+    pub(super) fn branch(&self, run: &mut Run, arm: Span, decision: &Decision) -> Branch {
+        let condition = decision.condition().map(|span| self.span(run, span));
+        Branch::new(self.span(run, arm), decision.describe(self.sources), condition)
     }
 
     /// Returns the first source line that `text` names as `FILE:LINE`.

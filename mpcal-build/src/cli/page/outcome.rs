@@ -1,27 +1,28 @@
 //! The verdict at the top of a page, for a search, an interactive walk or a failure in the last state.
 
-use mpcal_check::{End, Explanation, Failure, InteractiveStepper, Report, Verdict, Worker};
+use mpcal_check::{End, Explanation, Failure, InteractiveStepper, Report, State, Verdict, Worker};
 use mpcal_view::{Document, Outcome, OutcomeKind, Reason};
 
 use super::{Narrator, Page};
 
 impl Page<'_> {
-    /// Finishes the page with the counterexample of a search. If there is none, the first line of `conclusion` is the
-    /// summary, and its other lines are a detail.
+    /// Finishes the page with `states`, the counterexample of a search. If there is none, the first line of `conclusion`
+    /// is the summary, and its other lines are a detail.
     pub(in crate::cli) fn of_search(
         mut self,
         report: &Report,
+        states: &[State],
         explanation: Option<&Explanation>,
         conclusion: &str,
     ) -> Document {
         let mut outcome = match &report.verdict {
             Verdict::Holds if report.is_exhaustive() => Outcome::new(OutcomeKind::Ok, conclusion),
             Verdict::Holds => Outcome::new(OutcomeKind::Incomplete, conclusion),
-            Verdict::Violated(failure, states) => {
+            Verdict::Violated(failure, _) => {
                 self.extend(states);
                 failure.as_ref().map_or_else(deadlock, |failure| self.failure(failure, explanation))
             }
-            Verdict::Unmet(name, states, back_to) => {
+            Verdict::Unmet(name, _, back_to) => {
                 self.extend(states);
                 let mut outcome = Outcome::new(OutcomeKind::Liveness, &format!("property {name} is violated"));
                 outcome.cycle = back_to.or(self.run.last());
@@ -33,7 +34,10 @@ impl Page<'_> {
         if !report.is_by_walks {
             self.run.fact("distinct states", report.distinct.to_string());
         }
-        self.run.fact("depth", report.depth.to_string());
+        // Next to a counterexample, the depth of the search would be taken for its length.
+        if states.is_empty() {
+            self.run.fact("depth", report.depth.to_string());
+        }
         self.run.finish(outcome)
     }
 
@@ -95,11 +99,11 @@ impl Page<'_> {
         true
     }
 
-    fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
+    pub(super) fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
         for (at, step) in explanation.steps.iter().enumerate() {
             let span = self.listing.span(&mut self.run, step.excerpt.span);
             let operands = explanation.values.iter().filter(|_| at + 1 == explanation.steps.len());
-            let bindings = step.bindings.iter().chain(operands).cloned();
+            let bindings = step.bindings.iter().chain(&step.values).chain(operands).cloned();
             outcome.explanation.push(Reason::new(step.excerpt.text.clone(), span, step.holds, bindings));
             outcome.span = outcome.span.or(Some(span));
         }

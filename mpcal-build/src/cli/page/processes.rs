@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use mpcal_check::{Component, ComponentValue, State};
-use mpcal_compiler::eval::{self, Decision, Path, PathFinder, Process, Program, Transition};
+use mpcal_compiler::eval::{self, Path, PathFinder, Process, Program, Transition};
 use mpcal_values::Value;
-use mpcal_view::{abbreviate, Access, LaneId, Run, Step, StepKind};
+use mpcal_view::{Access, LaneId, Run, Step, StepKind};
 
 use super::listing::Listing;
 
@@ -180,18 +180,8 @@ impl<'m> Processes<'m> {
 
 /// Adds the branches and accesses of `path` to `step`.
 fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path, step: &mut Step) {
-    for (span, decision) in &path.decisions {
-        let text = match decision {
-            Decision::Condition(at, holds) => format!("{} is {}", listing.excerpt(*at), Value::Bool(*holds)),
-            Decision::Either(chosen, count) => format!("either: branch {} of {count}", chosen + 1),
-            Decision::With(name, value) => {
-                step.chosen.push(value.clone());
-                format!("with {name} = {}", abbreviate(value, 80))
-            }
-            _ => continue,
-        };
-        step.branches.push((listing.span(run, *span), text));
-    }
+    step.branches = path.decisions.iter().map(|(arm, decision)| listing.branch(run, *arm, decision)).collect();
+    step.chosen.clone_from(&path.witnesses);
     for own in &path.accesses {
         let mut access = Access::new(own.is_write, &own.parameter, own.indices.clone(), own.value.clone());
         let global = own.global.as_ref().and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));

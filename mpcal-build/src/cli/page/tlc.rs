@@ -5,13 +5,13 @@
 
 use std::path::Path;
 
-use mpcal_check::{Component, ComponentValue, State};
+use mpcal_check::{Component, ComponentValue, Explanation, State};
 use mpcal_compiler::counterexample::{self, Behaviour, Origins, Verdict};
 use mpcal_compiler::eval::{self, Program};
-use mpcal_compiler::{with_stack, Compilation, Source, Sources, Span};
+use mpcal_compiler::{with_stack, Compilation, Source, SpecCompilation};
 use mpcal_view::{Document, Origin, Outcome, OutcomeKind};
 
-use super::{processes, tlc_value, Model, Page};
+use super::{actions, processes, tlc_value, Model, Page};
 use crate::cli::{report, Exit, MessageFormat};
 use crate::Config;
 
@@ -30,11 +30,8 @@ pub(in crate::cli) fn write(
     let document = with_stack(|| {
         let (printed, outcome) = (states(&behaviour), outcome(&behaviour, output));
         of_model(file, &compilation, &printed, outcome.clone()).unwrap_or_else(|| {
-            let spec = config.spec_compilation(source, None, true);
-            let locate = |action: &str| locate(spec.sources(), action);
-            let mut page = Page::new(file, Origin::Tlc, spec.sources(), Model::Plain(&locate));
-            page.extend(&printed);
-            page.run.finish(outcome)
+            let configuration = config.configuration_of(file).ok().flatten();
+            of_specification(file, &config.spec_compilation(source, configuration, true), &printed, outcome)
         })
     });
     super::write(path, &document, format)
@@ -101,11 +98,31 @@ fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outco
     if matches!(outcome.kind, OutcomeKind::Assertion | OutcomeKind::Error) {
         page.append_failed_step(&summary, &mut outcome);
     }
-    let invariant = summary.strip_prefix("Invariant ").and_then(|rest| rest.split(' ').next());
-    if let Some(name) = invariant {
+    if let Some(name) = violated_invariant(&summary) {
         page.explain_last_state(name, &mut outcome);
     }
     Some(page.run.finish(outcome))
+}
+
+/// Returns the page that shows the `printed` states as those of a plain specification.
+fn of_specification(file: &Path, compilation: &SpecCompilation, printed: &[State], mut outcome: Outcome) -> Document {
+    let mut page = Page::new(file, Origin::Tlc, compilation.sources(), Model::Printed(compilation.spec()));
+    page.extend(printed);
+    let explain = || {
+        let (spec, last, name) = (compilation.spec()?, printed.last()?, violated_invariant(&outcome.summary)?);
+        let invariant = spec.invariants.iter().find(|invariant| *invariant.name == *name)?;
+        let values: Vec<_> =
+            spec.variables.iter().map(|name| actions::value_of(&last.components, name).cloned()).collect();
+        mpcal_eval::explain(spec, &[&invariant.term], &[], &values)
+    };
+    if let Some(found) = explain() {
+        page.explain(&Explanation::new(found, compilation.sources()), &mut outcome);
+    }
+    page.run.finish(outcome)
+}
+
+fn violated_invariant(summary: &str) -> Option<&str> {
+    summary.strip_prefix("Invariant ")?.split(' ').next()
 }
 
 /// Returns `true` if the translation's variables in `state` have the values that TLC has printed.
@@ -117,14 +134,4 @@ fn agrees(program: &Program, state: &eval::State, printed: &State) -> bool {
             .translated(&state.view(), true)
             .into_iter()
             .all(|(name, own)| value(name).is_none_or(|printed| *printed == ComponentValue::Value(own)))
-}
-
-/// Returns the span in an action such as `Send line 7, col 1 to line 9, col 20 of module M`.
-fn locate(sources: &Sources, action: &str) -> Option<Span> {
-    let (range, module) = action.rsplit_once(" of module ")?;
-    let file = sources.files().find(|file| file.file_name().strip_suffix(".tla") == Some(module))?;
-    let numbers = range.rsplit([' ', ',']).filter_map(|word| word.parse::<usize>().ok());
-    let [end_column, end_line, column, line] = numbers.take(4).collect::<Vec<_>>()[..] else { return None };
-    let start = file.from_utf16(line.checked_sub(1)?, column.checked_sub(1)?);
-    Some(Span { start, end: file.from_utf16(end_line.checked_sub(1)?, end_column) })
 }

@@ -28,12 +28,21 @@ pub(super) fn vacuity_text(Vacuity { findings, undecided, .. }: &Vacuity) -> Str
 }
 
 pub(super) fn vacuity_json(Vacuity { findings, undecided, .. }: &Vacuity) -> Json {
-    let finding = |VacuityFinding { kind, name, excerpt, message, .. }: &VacuityFinding| json!({ "kind": kind.name(), "name": name, "message": message, "source": source(excerpt) });
+    let finding = |own: &VacuityFinding| json!({ "kind": own.kind.name(), "name": own.name, "message": own.message, "source": source(&own.excerpt) });
     json!({ "findings": findings.iter().map(finding).collect::<Json>(), "undecided": undecided })
 }
 
 pub(super) fn explanation_json(Explanation { steps, values, .. }: &Explanation) -> Json {
-    let step = |ExplanationStep { kind, number, excerpt, holds, bindings, .. }: &ExplanationStep| json!({ "kind": kind, "number": number, "source": source(excerpt), "holds": holds, "bindings": named(bindings) });
+    let step = |step: &ExplanationStep| {
+        json!({
+            "kind": step.kind,
+            "number": step.number,
+            "source": source(&step.excerpt),
+            "holds": step.holds,
+            "bindings": named(&step.bindings),
+            "values": named(&step.values),
+        })
+    };
     json!({ "steps": steps.iter().map(step).collect::<Json>(), "values": named(values) })
 }
 

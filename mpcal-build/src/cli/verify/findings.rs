@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpcal_check::liveness::Property;
-use mpcal_check::{Explanation, Failure, Report, Vacuity, Verdict};
+use mpcal_check::{Explanation, Failure, Report, State, Vacuity, Verdict};
 use mpcal_compiler::diagnostic::{count_of, Diagnostic};
 use mpcal_compiler::Sources;
 use serde_json::json;
@@ -31,6 +31,8 @@ pub(super) struct Findings {
     pub(super) vacuity: Option<Vacuity>,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
+    /// The counterexample with its variables, if `--html` needs them and the report has the `ALIAS` instead.
+    pub(super) without_alias: Option<Vec<State>>,
     /// The page for `--html`, or `None` if the run ended before there was a model to show.
     pub(super) page: Option<mpcal_view::Document>,
 }
@@ -53,6 +55,7 @@ impl Findings {
             explanation: None,
             vacuity: None,
             dot: None,
+            without_alias: None,
             page: None,
         }
     }
@@ -150,8 +153,8 @@ fn caveat(warning_count: usize) -> String {
 
 /// Returns the verdict and the statistics as a JSON object.
 fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
-    let states = |states: &[mpcal_check::State]| {
-        let state = |state: &mpcal_check::State| {
+    let states = |states: &[State]| {
+        let state = |state: &State| {
             let step = state.step.as_ref().map(|(process, label)| json!({ "process": process, "label": label }));
             let components: Vec<_> = state.components.iter().map(ToString::to_string).collect();
             json!({ "step": step, "state": components })

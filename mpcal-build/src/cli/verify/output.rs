@@ -62,7 +62,8 @@ pub(super) fn print_report(
 pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model: Model<'_>) -> Document {
     let page = Page::new(&flags.file, Origin::Verify, sources, model);
     let notes = findings.vacuity.as_ref().map(super::diagnosis::vacuity_text).unwrap_or_default();
-    page.of_search(&findings.report, findings.explanation.as_ref(), &(findings.outcome() + &notes))
+    let states = findings.without_alias.as_deref().unwrap_or(findings.report.verdict.states());
+    page.of_search(&findings.report, states, findings.explanation.as_ref(), &(findings.outcome() + &notes))
 }
 
 fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {
@@ -75,7 +76,7 @@ fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: M
     if let Some(file) = &flags.html {
         match &findings.page {
             Some(document) => page::write(file, document, format)?,
-            None => page::write(file, &page(flags, findings, sources, Model::Plain(&|_| None)), format)?,
+            None => page::write(file, &page(flags, findings, sources, Model::Printed(None)), format)?,
         }
     }
     if let Some(file) = &flags.test {

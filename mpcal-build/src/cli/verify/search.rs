@@ -94,6 +94,7 @@ impl<'r> Run<'r> {
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
         if let Some(Ok(program)) = flags.html.as_ref().map(|_| Program::of(compilation)) {
+            findings.without_alias = system.without_alias(&findings.report);
             findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Archetypes(&program)));
         }
         // The process is about to exit, and freeing millions of values would delay that.
@@ -162,8 +163,8 @@ impl<'r> Run<'r> {
         findings.shown_warnings.retain(|d| d.code == "stale-translation");
         findings.is_plain = true;
         if flags.html.is_some() {
-            let model = Model::Plain(&|action| system.action_span(action));
-            findings.page = Some(output::page(flags, &findings, compilation.sources(), model));
+            findings.without_alias = system.without_alias(&findings.report);
+            findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Plain(&system)));
         }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
@@ -195,7 +196,7 @@ impl<'r> Run<'r> {
         let findings = Findings::false_assumption(message, limits::elapsed());
         if let Some(path) = &self.flags.html {
             let sources = Sources::new(Source::new("", ""));
-            let document = output::page(self.flags, &findings, &sources, Model::Plain(&|_| None));
+            let document = output::page(self.flags, &findings, &sources, Model::Printed(None));
             if let Err(exit) = page::write(path, &document, self.format) {
                 return exit;
             }

@@ -14,7 +14,7 @@ use super::{Interpreted, ModelContext, PredicateKind};
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
 use crate::engine::vacuity::{append_flags, appended_flags, Vacuity, VacuityKind};
-use crate::model::report::Report;
+use crate::model::report::{Report, State};
 use crate::model::system::StateVector;
 
 /// The number of steps of generated code that one thread repeats in the interpreter only to see their branches.
@@ -70,8 +70,18 @@ impl Interpreted {
     /// Explains the violation of an invariant that the latest [`check`](Self::check) has reported, if there is one.
     #[must_use]
     pub fn explanation(&self) -> Option<Explanation> {
-        let (name, state) = self.details.lock().violated.clone()?;
+        let (name, state) = self.details.lock().violation()?;
         self.explain(&name, &state)
+    }
+
+    /// Returns the counterexample of the latest [`check`](Self::check), whose result is `report`, with the variables in
+    /// place of the `ALIAS`. Returns `None` if the report already has the variables.
+    #[must_use]
+    pub fn without_alias(&self, report: &Report) -> Option<Vec<State>> {
+        let shared = &self.shared;
+        shared.alias.as_ref().filter(|_| self.display.alias)?;
+        let engine = Engine::new(shared).ok()?;
+        Some(self.details.lock().redecoded(report, |state| engine.with_state(state, |seen| shared.components(seen))))
     }
 
     /// Explains why the invariant or property `name` is false in `state`. Returns `None` if it is not false there.

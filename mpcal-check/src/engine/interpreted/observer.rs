@@ -15,6 +15,7 @@
 
 mod ghost;
 mod link;
+mod source;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -28,7 +29,7 @@ use mpcal_values::{Data, Function, Value};
 
 use self::ghost::{Action, Ghosts, Operation};
 use super::{describe_fault, Interpreted, ModelContext, NamedPredicate, PredicateKind};
-use mpcal_sim::simulation::{Failure, Invariants, Observe, SectionSource};
+use mpcal_sim::simulation::{BranchFinder, Failure, Invariants, Observe, SectionSource};
 
 /// The maximum number of characters of a value in a failure report, which keeps large values from swamping it.
 const MAX_VALUE_CHARS: usize = 400;
@@ -39,17 +40,12 @@ impl Invariants for Interpreted {
     }
 
     fn sections(&self) -> Vec<SectionSource> {
-        let ModelContext { program, sources, first, .. } = &*self.shared;
-        let finder = mpcal_compiler::eval::PathFinder::new(program);
-        let texts: Vec<(_, Arc<str>)> = sources.files().map(|file| (&file.path, file.text.as_str().into())).collect();
-        let sections = first.iter().flat_map(|process| finder.sections(process).map(move |own| (process, own)));
-        let section = |(process, (label, span)): (_, (&str, mpcal_compiler::Span))| {
-            let file = sources.file(span);
-            let (_, text) = texts.iter().find(|(path, _)| **path == file.path)?;
-            let range = file.line_column(span.start)..file.line_column(span.end);
-            Some(SectionSource::new(program.archetype(process), label, &file.path, text.clone(), range))
-        };
-        sections.filter_map(section).collect()
+        source::sections(&self.shared)
+    }
+
+    fn branch_finder(&self) -> Option<BranchFinder> {
+        let shared = self.simulated().ok()?.shared.clone();
+        Some(Box::new(move |steps| mpcal_compiler::with_stack(|| source::branches(&shared, steps))))
     }
 }
 

@@ -3,27 +3,51 @@
 use std::sync::atomic::Ordering;
 
 use mpcal_compiler::with_stack;
-use mpcal_eval::spec::{NamedTerm, Term};
+use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_eval::Evaluator;
 
 use super::Specification;
 use crate::engine::excerpt::Excerpt;
 use crate::engine::explanation::Explanation;
-use crate::engine::vacuity::{Vacuity, VacuityKind};
-use crate::model::report::Report;
-use crate::model::system::StateVector;
+use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
+use crate::model::report::{Report, State};
+use crate::model::system::{StateVector, System, Worker};
 use crate::search::liveness::CutOff;
 
 fn named<'s>(all: &'s [NamedTerm], name: &str) -> Vec<&'s Term> {
     all.iter().filter(|entry| *entry.name == *name).map(|entry| &entry.term).collect()
 }
 
+/// Returns `true` if `finding` is about the stuttering step that the PlusCal translator adds for a terminated algorithm.
+/// The author has not written that step, and many algorithms are meant to run forever.
+fn is_termination(VacuityFinding { kind, excerpt, .. }: &VacuityFinding) -> bool {
+    let text: String = excerpt.text.chars().filter(|c| !matches!(c, ' ' | '(' | ')')).collect();
+    let condition = text.trim_start_matches(r"/\").strip_suffix(r#"="Done"/\UNCHANGEDvars"#);
+    matches!(kind, VacuityKind::Action | VacuityKind::Branch)
+        && matches!(condition, Some("pc" | r"\Aself\inProcSet:pc[self]"))
+}
+
 impl Specification {
     /// Explains the violation of an invariant that the latest [`check`](Self::check) has reported, if there is one.
     #[must_use]
     pub fn explanation(&self) -> Option<Explanation> {
-        let (name, state) = self.details.lock().violated.clone()?;
+        let (name, state) = self.details.lock().violation()?;
         self.explain(&name, &state)
+    }
+
+    /// Returns the counterexample of the latest [`check`](Self::check), whose result is `report`, with the variables in
+    /// place of the `ALIAS`. Returns `None` if the report already has the variables.
+    #[must_use]
+    pub fn without_alias(&self, report: &Report) -> Option<Vec<State>> {
+        self.spec.alias.as_ref().filter(|_| self.context.shows_alias)?;
+        let worker = self.worker().ok()?;
+        Some(self.details.lock().redecoded(report, |state| worker.variables(state)))
+    }
+
+    /// Returns the specification that is checked.
+    #[must_use]
+    pub fn spec(&self) -> &Spec {
+        &self.spec
     }
 
     /// Explains why the invariant or property `name` is false in `state`.
@@ -58,6 +82,7 @@ impl Specification {
             true => vacuity.add_missing_flags(),
             false => vacuity.add_probes(program.probes(), sources),
         }
+        vacuity.findings.retain(|finding| !is_termination(finding));
         if self.has_constrained_liveness() {
             self.add_cut_offs(&mut vacuity);
         }
