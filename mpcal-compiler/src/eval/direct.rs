@@ -124,8 +124,11 @@ impl<'e> Direct<'e> {
             ExprKind::Builtin(op, operands) => self.builtin(op.id, operands)?,
             ExprKind::And(list) => Value::Bool(!self.has_operand(list, false)?),
             ExprKind::Or(list) => Value::Bool(self.has_operand(list, true)?),
-            ExprKind::Index(function, key) => rt::value_index(&self.value(function)?, &self.value(key)?)?,
-            ExprKind::Field(record, field) => rt::value_index(&self.value(record)?, &field.value())?,
+            ExprKind::Index(function, key) => {
+                let key = self.value(key)?;
+                self.entry(function, &key)?
+            }
+            ExprKind::Field(record, field) => self.entry(record, &field.value())?,
             ExprKind::Tuple(list) => Value::Seq(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
             ExprKind::Set(list) => Value::Set(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
             ExprKind::Record(fields) => {
@@ -166,6 +169,30 @@ impl<'e> Direct<'e> {
             | ExprKind::Lambda(..)
             | ExprKind::Opaque(..) => return Err(Declined),
         })
+    }
+
+    /// Evaluates `function[key]`.
+    fn entry(&mut self, function: &'e Expr, key: &Value) -> Outcome<Value> {
+        Ok(match self.stored(function) {
+            Some(function) => rt::value_index(function, key)?,
+            None => rt::value_index(&self.value(function)?, key)?,
+        })
+    }
+
+    /// Returns the value of `e` without cloning it, if `e` is a name that has a value, or a field of one.
+    fn stored(&self, e: &Expr) -> Option<&Value> {
+        match &e.kind {
+            ExprKind::Bound(id) => match self.names.iter().rfind(|(own, _)| own == id) {
+                Some((_, Meaning::Value(value))) => Some(value),
+                Some((_, Meaning::Definition(_) | Meaning::Declined)) => None,
+                None => self.scope.name_value(*id),
+            },
+            ExprKind::Field(record, field) => rt::value_at(self.stored(record)?, &field.value()).ok(),
+            ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
+                self.scope.input_value(Input::of(e)?)
+            }
+            _ => None,
+        }
     }
 
     pub(super) fn truth(&mut self, e: &'e Expr) -> Outcome<bool> {

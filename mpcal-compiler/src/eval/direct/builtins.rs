@@ -46,7 +46,7 @@ impl<'e> Direct<'e> {
             }
             (Op::Product, _) => self.product(operands)?,
             (Op::Domain, [a]) => Value::Set(rt::value_domain(&self.value(a)?)?),
-            (Op::Cardinality, [a]) => Value::Int(i64::try_from(self.elements(a)?.len()).map_err(|_| Declined)?),
+            (Op::Cardinality, [a]) => Value::Int(i64::try_from(self.cardinality(a)?).map_err(|_| Declined)?),
             (Op::Negate, [a]) => Value::Int(rt::negate(self.integer(a)?)?),
             (Op::Len, [a]) => Value::Int(rt::len(&self.sequence(a)?)),
             (Op::Head, [a]) => rt::head(&self.sequence(a)?)?,

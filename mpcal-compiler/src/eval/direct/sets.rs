@@ -114,6 +114,17 @@ impl<'e> Direct<'e> {
         }
     }
 
+    /// Returns the number of elements of `set`. The result of a filter is counted without building it.
+    pub(super) fn cardinality(&mut self, set: &'e Expr) -> Outcome<usize> {
+        let ExprKind::Filter(binding, test) = &set.kind else { return Ok(self.elements(set)?.len()) };
+        let mut count = 0;
+        self.any(std::slice::from_ref(binding), &mut |this, _| {
+            count += usize::from(this.truth(test)?);
+            Ok(false)
+        })?;
+        Ok(count)
+    }
+
     pub(super) fn product(&mut self, factors: &'e [Expr]) -> Outcome<Value> {
         let factors = factors.iter().map(|factor| self.set(factor)).collect::<Outcome<Vec<_>>>()?;
         combinations(&factors, &|items| Value::Seq(items.into_iter().collect()))
