@@ -19,6 +19,7 @@ describe('other runs', () => {
             await text(section('What went wrong')),
             new RegExp(`Steps ${outcome.cycle + 2} to ${steps.length} repeat forever`),
         );
+        assert.match(await text(section('What went wrong')), /Answered == /);
         assert.ok((await page.locator('.lanes .message.lost').count()) > 0);
         assert.match((await rows().allInnerTexts()).join(), /The request was lost/);
         assert.match(await exported(page, 'Mermaid'), /loop forever\n[^]*p1--xp0: ping[^]*\n +end\n/);

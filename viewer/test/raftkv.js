@@ -25,7 +25,24 @@ describe('a safety violation in raftkv', () => {
             if (typeof value === 'number') assert.ok((await text(verdict)).includes(`${name} = ${value}`), name);
         }
         assert.equal(await verdict.locator('.conjuncts > li').count(), run.outcome.explanation.length);
+        assert.match(await text(verdict), /role\[a\] = "leader" role\[b\] = "leader" term\[a\] = 1 term\[b\] = 1/);
         await screenshot('raftkv');
+    });
+
+    test('keeps the source in view, and names the message of each step', async () => {
+        const page = await open(file);
+        const badge = section('Source').locator('.code', { hasText: 'while (role # Halted)' }).locator('.note');
+        assert.equal(await text(badge), 'TRUE');
+        assert.ok((await badge.boundingBox()).y < page.viewportSize().height);
+        assert.match(await text(rows().last()), /receives vote from Server\(\d\)/);
+        assert.match(await text(section('Messages')), /dropped: the mapping macro did not add it/);
+
+        const labels = page.locator('.lanes .label');
+        const boxes = await labels.evaluateAll((all) => all.map((label) => label.getBoundingClientRect().toJSON()));
+        const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+        assert.ok(boxes.length >= run.messages.filter(({ received }) => received !== undefined).length);
+        assert.ok(boxes.every((box, index) => !boxes.slice(0, index).some((other) => overlap(box, other))));
+        assert.doesNotMatch((await labels.allTextContents()).join(), /…/);
     });
 
     test('draws each message from its sender to its receiver', async () => {

@@ -5,7 +5,7 @@ import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { FilteredRun } from '../run/filter';
 import type { Summaries } from '../run/summary';
 import type { Palette } from '../shell/theme';
-import { Frame, laneWidth, ROW_HEIGHT } from './geometry';
+import { CHARACTER_WIDTH, Frame, laneWidth, ROW_HEIGHT } from './geometry';
 import { Lanes } from './Lanes';
 import { Legend } from './Legend';
 import { HEADING_HEIGHT, useWindow } from './scroll';
@@ -36,9 +36,11 @@ export function Diagram({ view, summaries, step, matches, palette, select }: Pro
     const scroller = useRef<HTMLDivElement>(null);
     const { first, end, top, height, viewportWidth } = useWindow(scroller, rows.length, Math.floor(view.row(step)));
     const matched = useMemo(() => new Set(matches), [matches]);
-    const frame = new Frame(view, first, end, laneWidth(view, viewportWidth * 0.46));
+    const frame = new Frame(view, first, end, laneWidth(view, viewportWidth * 0.48));
     const textWidth = Math.max(viewportWidth - frame.width, Math.min(380, viewportWidth * 0.6));
     const width = `${textWidth + frame.width}px`;
+    const margins = 60 + 7 * String(run.steps.length).length + (run.step(1).time === undefined ? 0 : 70);
+    const room = Math.floor((textWidth - margins) / CHARACTER_WIDTH);
     const isTimeline = run.lanes.length === 0;
 
     const selectedX = frame.x(run.step(step).lane);
@@ -76,7 +78,7 @@ export function Diagram({ view, summaries, step, matches, palette, select }: Pro
                         {index + 1}
                     </span>{' '}
                     {isTimeline && <span class="milestone" style={{ color: colour }} />}
-                    <StepText summary={summaries.of(index)} colour={colour} />
+                    <StepText summary={summaries.of(index)} colour={colour} room={room} />
                     {time !== undefined && <span class="time">{time.toFixed(3)} s</span>}
                 </div>
             </div>

@@ -29,9 +29,9 @@ export function Legend({ run, palette }: { run: Run; palette: Palette }) {
             [
                 messages.some(({ received, lost }) => (received ?? lost) === undefined),
                 arrow('pending', palette.text),
-                'not received',
+                'still in transit',
             ],
-            [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost'],
+            [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost or dropped'],
             [faults.some(({ kind }) => kind === 'crash'), <Bolt x={20} y={12} colour={palette.danger} />, 'crash'],
             [faults.some(({ kind }) => kind !== 'crash'), band, 'partition or other fault'],
         ];

@@ -4,6 +4,7 @@ import { printable } from '../run/value';
 import type { Palette } from '../shell/theme';
 import { layOutArrows, type Arrow } from './arrows';
 import type { Frame } from './geometry';
+import { LABEL_FONT_SIZE, layOutLabels, LINE_HEIGHT } from './labels';
 
 /** Draws the messages in a frame, and emphasizes those that the step `selected` sends or receives. */
 export function Messages({ frame, palette, selected }: { frame: Frame; palette: Palette; selected?: number }) {
@@ -16,23 +17,29 @@ export function Messages({ frame, palette, selected }: { frame: Frame; palette: 
             {arrows.map((arrow) => (
                 <Line arrow={arrow} colour={colour(arrow)} width={isSelected(arrow) ? 2.6 : 1.3} />
             ))}
-            {arrows.map(
-                ({ label, fate }) =>
-                    label && (
+            {layOutLabels(frame, arrows).map(({ arrow, lines, x, y, width, height }) => (
+                <g class="label" transform={`translate(${x.toFixed(1)} ${(y - height / 2).toFixed(1)})`}>
+                    <rect
+                        x={(-width / 2).toFixed(1)}
+                        width={width.toFixed(1)}
+                        height={height}
+                        rx={3}
+                        fill={palette.background}
+                        stroke={colour(arrow)}
+                        stroke-opacity={0.45}
+                    />
+                    {lines.map((line, index) => (
                         <text
-                            x={label.x}
-                            y={label.y}
-                            text-anchor={label.anchor}
-                            fill={{ received: palette.text, lost: palette.danger, pending: palette.muted }[fate]}
-                            stroke={palette.background}
-                            stroke-width={3}
-                            stroke-linejoin="round"
-                            paint-order="stroke"
+                            y={(index + 1) * LINE_HEIGHT - 1.5}
+                            font-size={LABEL_FONT_SIZE}
+                            text-anchor="middle"
+                            fill={{ received: palette.text, lost: palette.danger, pending: palette.muted }[arrow.fate]}
                         >
-                            {label.text}
+                            {line}
                         </text>
-                    ),
-            )}
+                    ))}
+                </g>
+            ))}
         </>
     );
 }

@@ -1,8 +1,9 @@
 // A step's summary as two lines.
 
-import type { Summary } from '../run/summary';
+import { fitEffects, type Summary } from '../run/summary';
 
-export function StepText({ summary, colour }: { summary: Summary; colour: string }) {
+/** `room` is the number of characters that the second line can hold. */
+export function StepText({ summary, colour, room = Infinity }: { summary: Summary; colour: string; room?: number }) {
     const { process, name, caption, tags, effects } = summary;
     return (
         <span class="step-text">
@@ -18,7 +19,7 @@ export function StepText({ summary, colour }: { summary: Summary; colour: string
                 {caption && <span class="caption">{caption}</span>}
             </span>{' '}
             <code class="effects" title={effects.join('\n')}>
-                {effects.join(', ')}
+                {fitEffects(summary, room)}
             </code>
         </span>
     );

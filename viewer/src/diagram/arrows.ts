@@ -1,8 +1,7 @@
-// The layout of messages: a line for each, and labels that do not overlap.
+// The layout of messages: a line for each.
 
 import type { Message } from '../run/document';
-import { printable, shorten } from '../run/value';
-import { CHARACTER_WIDTH, ROW_HEIGHT, type Frame } from './geometry';
+import { ROW_HEIGHT, type Frame } from './geometry';
 
 export interface Point {
     x: number;
@@ -16,14 +15,14 @@ export interface Arrow {
     to: Point;
     /** The control point of a curve, for a message that a process sends to itself. */
     bend?: Point;
-    label?: Point & { text: string; anchor: 'start' | 'end' };
+    /** The line before it was cut to the frame, so that a label keeps its place while the reader scrolls. */
+    whole?: [from: Point, to: Point];
 }
 
 /** The limits on the arrows that only pass through a frame, and on those that start or end in one row. */
 const MAX_PASSING = 60;
 const MAX_PER_ROW = 32;
 const NODE_RADIUS = 8;
-const LABEL_GAP = 24;
 
 export function layOutArrows(frame: Frame): Arrow[] {
     const { view } = frame;
@@ -40,7 +39,6 @@ export function layOutArrows(frame: Frame): Arrow[] {
         const arrow = place(frame, message);
         if (arrow) arrows.push(arrow);
     }
-    label(frame, arrows);
     return arrows;
 }
 
@@ -68,8 +66,10 @@ function place(frame: Frame, message: Message): Arrow | undefined {
         return { message, fate, from, to: { x, y: from.y + ROW_HEIGHT * 0.36 } };
     }
     const to = { x: toX, y: frame.y(end) };
-    if (toX !== fromX)
-        return { message, fate, ...clip(frame, from, approach(from, to, fate === 'lost' ? 18 : NODE_RADIUS)) };
+    if (toX !== fromX) {
+        const head = approach(from, to, fate === 'lost' ? 18 : NODE_RADIUS);
+        return { message, fate, whole: [from, head], ...clip(frame, from, head) };
+    }
     [from.y, to.y] = [frame.clamp(from.y), frame.clamp(to.y)];
     const bend = { x: toX - inward(toX) * stub * 1.5, y: (from.y + to.y) / 2 };
     return { message, fate, from, bend, to: approach(bend, to, NODE_RADIUS) };
@@ -85,36 +85,4 @@ function approach(from: Point, to: Point, distance: number): Point {
 function clip(frame: Frame, from: Point, to: Point): { from: Point; to: Point } {
     const at = (y: number) => ({ x: from.x + ((to.x - from.x) * (y - from.y)) / (to.y - from.y), y });
     return from.y === to.y ? { from, to } : { from: at(frame.clamp(from.y)), to: at(frame.clamp(to.y)) };
-}
-
-/**
- * Labels a delivered message in the row that receives it, and any other in the row that sends it. A row has room for one
- * label on each side of its step. A received message comes first, and a label counts the others of its kind.
- */
-function label(frame: Frame, arrows: Arrow[]): void {
-    const slots = new Map<string, { arrow: Arrow; at: Point; side: number; labels: Set<string> }>();
-    for (const arrow of arrows) {
-        const { message, from, to } = arrow;
-        const isAtEnd =
-            frame.x(message.from) === undefined ||
-            (message.received !== undefined && frame.x(message.to) !== undefined);
-        const step = isAtEnd ? (message.received ?? message.lost) : message.sent;
-        const x = frame.x(isAtEnd ? message.to : message.from);
-        if (step === undefined || x === undefined || !frame.view.showsStep(step) || !frame.overlaps(step, step))
-            continue;
-        const side = arrow.bend ? (x > frame.width / 2 ? -1 : 1) : Math.sign((isAtEnd ? from.x : to.x) - x) || 1;
-        const key = `${step} ${side} ${String(isAtEnd)}`;
-        const at = { x: x + side * LABEL_GAP, y: frame.y(step) + 4 };
-        const slot = slots.get(key) ?? { arrow, at, side, labels: new Set() };
-        slots.set(key, slot);
-        slot.labels.add(message.label);
-    }
-    for (const [key, { arrow, at, side, labels }] of slots) {
-        const more = labels.size > 1 ? ` +${labels.size - 1}` : '';
-        const room = Math.floor((side > 0 ? frame.width - at.x : at.x) / CHARACTER_WIDTH) - more.length;
-        const text = shorten(printable(arrow.message.label), Math.min(room, 60)) + more;
-        if (key.endsWith('false') && slots.has(key.replace('false', 'true'))) continue;
-        const y = key.endsWith('false') ? at.y - 6 : at.y;
-        arrow.label = { x: at.x, y, text, anchor: side > 0 ? 'start' : 'end' };
-    }
 }

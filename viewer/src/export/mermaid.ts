@@ -43,7 +43,7 @@ function sequence(view: FilteredRun, summaries: Summaries, steps: number[]): str
             const [arrow, fate] = lost === undefined ? ['--)', 'not received'] : ['--x', 'lost'];
             leaving.push(`${sender}${arrow}${recipient}: ${escape(label)} (${fate})`);
         }
-        const summary = { ...summaries.of(step), process: undefined };
+        const summary = { ...summaries.of(step), process: undefined, caption: run.sources.caption(run.step(step)) };
         const note = `Note over ${participant(run.step(step).lane) ?? everyone}: ${step + 1}. ${escape(headline(summary))}`;
         lines.push(...arriving, note, ...leaving);
         for (const { text, start } of run.faultsAt(step)) {

@@ -5,7 +5,7 @@ import { render } from 'preact';
 import { CHARACTER_WIDTH, Frame, laneWidth, MONOSPACE, ROW_HEIGHT } from '../diagram/geometry';
 import { Lanes } from '../diagram/Lanes';
 import type { FilteredRun } from '../run/filter';
-import { headline, type Summaries } from '../run/summary';
+import { fitEffects, headline, type Summaries } from '../run/summary';
 import { printable, shorten } from '../run/value';
 import type { Palette } from '../shell/theme';
 
@@ -19,7 +19,7 @@ export function toSvg(
     palette: Palette,
 ): string {
     const { run, columns } = view;
-    const frame = new Frame(view, first, end, laneWidth(view, 480));
+    const frame = new Frame(view, first, end, laneWidth(view, 510));
     const textLeft = MARGIN + (String(run.steps.length).length + 2) * CHARACTER_WIDTH + 12;
     const textWidth = columns.length > 0 ? 480 : 760;
     const lanesLeft = Math.round(textLeft + textWidth);
@@ -49,7 +49,7 @@ export function toSvg(
                     {fit(headline(summary), textWidth)}
                 </text>
                 <text x={textLeft} y={y + 12} fill={palette.text}>
-                    {fit(summary.effects.join(', '), textWidth)}
+                    {fit(fitEffects(summary, textWidth / CHARACTER_WIDTH - 1), textWidth)}
                 </text>
             </g>
         );

@@ -9,9 +9,19 @@ import { highlight } from './highlight';
 
 export interface Marker {
     span: Span;
-    /** A branch is `entered` if it has further branches, of which the step took only some. */
-    kind: 'taken' | 'entered' | 'culprit';
-    note?: string;
+    /**
+     * A branch is `entered` if it has further branches, of which the step took only some. A condition is `tested` if
+     * it has selected no code.
+     */
+    kind: 'taken' | 'entered' | 'tested' | 'culprit';
+    note?: Note;
+}
+
+/** A badge at the end of a line. `title` is its full text. */
+export interface Note {
+    line: number;
+    text: string;
+    title?: string;
 }
 
 /** The first and the last line of a range. */
@@ -19,6 +29,8 @@ export type Range = [first: number, last: number];
 
 const UNFOLD_LINES = 25;
 const MAX_RANGE_LINES = 120;
+/** Deeper indentation is scaled down, because it would leave no room for the text. */
+const MAX_INDENTATION = 24;
 
 interface Props {
     sources: Sources;
@@ -38,7 +50,11 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
     }
     const numbers = [...shown].sort((a, b) => a - b);
     const text = (line: number) => lines[line - 1] ?? '';
-    const indentation = Math.min(...numbers.map((line) => /[^ ]/.exec(text(line))?.index ?? Infinity));
+    const indentations = numbers.flatMap((line) => /[^ ]/.exec(text(line))?.index ?? []);
+    const [least, most] = [Math.min(...indentations), Math.max(...indentations)];
+    const scale = most - least > MAX_INDENTATION ? MAX_INDENTATION / 2 / (most - least) : 1;
+    const unindented = (line: number) =>
+        text(line).replace(/^ +/, ({ length }) => ' '.repeat(Math.max(0, Math.round((length - least) * scale))));
     const unfold = (range: Range, label: string) => (
         <button class="link" onClick={() => setUnfolded([...unfolded, range])}>
             {label}
@@ -50,7 +66,8 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
         const covering = markers.filter(({ span }) => span[0] === source && span[1] <= line && line <= span[3]);
         const kind =
             ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
-        const notes = new Set(covering.flatMap(({ span, note }) => (note && span[1] === line ? [note] : [])));
+        const own = markers.flatMap(({ span, note }) => (span[0] === source && note?.line === line ? [note] : []));
+        const notes = new Map(own.map((note) => [note.title ?? note.text, note.text]));
         const skipped = line - (numbers[position - 1] ?? line - 1) - 1;
         return (
             <>
@@ -62,9 +79,9 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
                 <div class={`code ${kind}`}>
                     <span class="number">{line}</span>
                     <code>
-                        {highlight(text(line).slice(indentation))}
-                        {[...notes].map((note) => (
-                            <span class="note" title={shorten(note, 2000)}>
+                        {highlight(unindented(line))}
+                        {[...notes].map(([title, note]) => (
+                            <span class={note === 'FALSE' ? 'note false' : 'note'} title={shorten(title, 2000)}>
                                 {shorten(note, 60)}
                             </span>
                         ))}

@@ -1,4 +1,4 @@
-// Everything about the selected step.
+// Everything about the selected step. Its source has a pane of its own, so that it is always in view.
 
 import { useMemo } from 'preact/hooks';
 
@@ -44,52 +44,54 @@ export function Inspector({
         return <Tree name={`${verb ?? ''} ${target ?? ''}`} value={value} />;
     };
     return (
-        <aside class="inspector" aria-label="Selected step" tabIndex={0}>
-            {index === run.finalStep && <Verdict run={run} />}
-            <h2>
-                Step {index + 1}: {run.laneName(step.lane)} <code>{printable(run.stepName(step))}</code>
-            </h2>
-            {caption && <p class="caption">{caption}.</p>}
-            {!view.showsStep(index) && <p class="muted">The filters hide this step in the diagram.</p>}
-            {KINDS.has(kind) && <p class={kind === 'unchecked' ? 'muted' : 'problem'}>{KINDS.get(kind)}</p>}
-            {text && <pre class="reason">{printable(text)}</pre>}
-            {faults.slice(-10).map((fault) => (
-                <p class="fault">
-                    {printable(fault.text)}
-                    {fault.start < index && ` (since step ${fault.start + 1})`}
-                </p>
-            ))}
-            {run.messagesAt(index).length > 0 && (
-                <Section title="Messages">
-                    <Traffic run={run} step={index} select={select} />
-                </Section>
-            )}
-            {edits.length > 0 && (
-                <Section title="Changes">
-                    <ul class="tree">
-                        <Limited
-                            count={edits.length}
-                            item={(position) => edits[position] && <Change run={run} edit={edits[position]} />}
-                            batch={12}
-                        />
-                    </ul>
-                </Section>
-            )}
-            {accesses.length > 0 && (
-                <Section title="Reads and writes" isCollapsed={edits.length > 0}>
-                    <ul class="tree">
-                        <Limited count={accesses.length} item={access} />
-                    </ul>
-                </Section>
-            )}
+        <aside class="inspector" aria-label="Selected step">
+            <div class="details" tabIndex={0}>
+                {index === run.finalStep && <Verdict run={run} />}
+                <h2>
+                    Step {index + 1}: {run.laneName(step.lane)} <code>{printable(run.stepName(step))}</code>
+                </h2>
+                {caption && <p class="caption">{caption}.</p>}
+                {!view.showsStep(index) && <p class="muted">The filters hide this step in the diagram.</p>}
+                {KINDS.has(kind) && <p class={kind === 'unchecked' ? 'muted' : 'problem'}>{KINDS.get(kind)}</p>}
+                {text && <pre class="reason">{printable(text)}</pre>}
+                {faults.slice(-10).map((fault) => (
+                    <p class="fault">
+                        {printable(fault.text)}
+                        {fault.start < index && ` (since step ${fault.start + 1})`}
+                    </p>
+                ))}
+                {run.messagesAt(index).length > 0 && (
+                    <Section title="Messages">
+                        <Traffic run={run} step={index} select={select} />
+                    </Section>
+                )}
+                {edits.length > 0 && (
+                    <Section title="Changes">
+                        <ul class="tree">
+                            <Limited
+                                count={edits.length}
+                                item={(position) => edits[position] && <Change run={run} edit={edits[position]} />}
+                                batch={12}
+                            />
+                        </ul>
+                    </Section>
+                )}
+                {accesses.length > 0 && (
+                    <Section title="Reads and writes" isCollapsed={edits.length > 0}>
+                        <ul class="tree">
+                            <Limited count={accesses.length} item={access} />
+                        </ul>
+                    </Section>
+                )}
+                {run.variables.length > 0 && (
+                    <Section title="State">
+                        <State view={view} cursor={cursor} actor={step.lane} />
+                    </Section>
+                )}
+            </div>
             {hasSource && (
                 <Section title="Source">
                     <Source sources={run.sources} step={step} />
-                </Section>
-            )}
-            {run.variables.length > 0 && (
-                <Section title="State">
-                    <State view={view} cursor={cursor} actor={step.lane} />
                 </Section>
             )}
         </aside>

@@ -1,8 +1,10 @@
 // The source of a step: its critical section or action, then the macros in which it took a branch.
 
-import type { Span, Step } from '../run/document';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+
+import type { Branch, Span, Step } from '../run/document';
 import { contains, type Sources } from '../run/sources';
-import { Excerpt, type Marker, type Range } from './Excerpt';
+import { Excerpt, type Marker, type Note, type Range } from './Excerpt';
 import { Limited } from './Limited';
 
 /** A longer critical section, macro or branch is folded to the branches that were taken inside it. */
@@ -30,28 +32,58 @@ export function Source({ sources, step }: { sources: Sources; step: Step }) {
         );
     };
     const failing = parts.flatMap(({ hasCulprit }, position) => (hasCulprit ? [position] : []));
+    const list = useRef<HTMLUListElement>(null);
+    useLayoutEffect(() => {
+        // A long excerpt opens at the statement that failed, or else at the first branch that was taken.
+        const element = list.current;
+        const line = element?.querySelector('.culprit') ?? element?.querySelector('.taken');
+        if (!element) return;
+        element.scrollTop = 0;
+        const { top, bottom, height } = element.getBoundingClientRect();
+        const target = line?.getBoundingClientRect();
+        if (target && target.bottom > bottom) element.scrollTop = target.top - top - height / 2;
+    }, [step]);
     return (
-        <ul>
+        <ul class="source" ref={list}>
             <Limited count={parts.length} item={excerpt} batch={8} pinned={failing} />
         </ul>
     );
 }
 
 function markersOf(sources: Sources, step: Step): Marker[] {
-    const branches = (step.branches ?? []).slice(0, MAX_BRANCHES).flatMap(({ span: id, text }) => {
-        const span = sources.span(id);
-        return span ? [{ span, note: text }] : [];
+    const branches = (step.branches ?? []).slice(0, MAX_BRANCHES).flatMap((branch) => {
+        const span = sources.span(branch.span);
+        return span ? [{ branch, span }] : [];
     });
-    const markers = branches.map((branch): Marker => {
+    const markers = branches.map(({ branch, span }): Marker => {
+        const note = noteOf(sources, branch, span);
+        if (branch.condition === branch.span) return { span, note, kind: 'tested' };
         // The span of a `with` is its binding, which excludes no code.
-        const isInside = ({ span, note }: typeof branch) =>
-            !note.startsWith('with ') && contains(branch.span, span) && !contains(span, branch.span);
-        return { ...branch, kind: branches.some(isInside) ? 'entered' : 'taken' };
+        const isInside = (other: (typeof branches)[number]) =>
+            !other.branch.text.startsWith('with ') && contains(span, other.span) && !contains(other.span, span);
+        return { span, note, kind: branches.some(isInside) ? 'entered' : 'taken' };
     });
     const culprit = sources.span(step.span);
-    if (culprit)
-        markers.push({ span: culprit, kind: 'culprit', note: step.kind === 'failed' ? 'failed here' : 'blocked here' });
+    const text = step.kind === 'failed' ? 'failed here' : 'blocked here';
+    if (culprit) markers.push({ span: culprit, kind: 'culprit', note: { line: culprit[1], text } });
     return markers;
+}
+
+/** Puts the value of a condition beside the condition, and the number of an arm beside the `either` or `or`. */
+function noteOf(sources: Sources, { text, condition: id }: Branch, arm: Span): Note {
+    const condition = sources.span(id);
+    if (condition) return { line: condition[3], text: text.slice(text.lastIndexOf(' ') + 1), title: text };
+    const above = lineAbove(sources, arm);
+    const opensArm =
+        text.startsWith('either') && /\b(either|or)\s*\{?\s*$/.test(sources.lines(arm[0])[above - 1] ?? '');
+    return { line: opensArm ? above : arm[1], text };
+}
+
+/** Returns the last line before `span` that is not a comment. */
+function lineAbove(sources: Sources, [source, first]: Span): number {
+    let line = first - 1;
+    while (/^\s*\\\*/.test(sources.lines(source)[line - 1] ?? '')) line -= 1;
+    return line;
 }
 
 /** Groups the markers by the definition that contains them. Mapping macros come last, since they are the environment. */
@@ -65,7 +97,7 @@ function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): P
         });
     }
     for (const marker of markers) {
-        const { span, kind } = marker;
+        const { span, kind, note } = marker;
         const isInBody = contains(body, span);
         const definition = isInBody ? undefined : sources.definition(span);
         const key = isInBody ? 'body' : `${span[0]} ${definition?.line ?? span[1]}`;
@@ -73,6 +105,7 @@ function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): P
         parts.set(key, part);
         part.hasCulprit ||= kind === 'culprit';
         part.ranges.push(rangeOf(sources, marker));
+        if (note) part.ranges.push([note.line, note.line]);
         if (definition && !isMapping(part)) {
             const isShort = span[3] - definition.line < MAX_UNFOLDED_LINES;
             part.ranges.push([definition.line, isShort ? span[3] : definition.line]);
@@ -86,9 +119,7 @@ function isMapping({ heading }: Part): boolean {
 }
 
 /** Returns a marker's lines, with the comments above them and the line that opens their block. */
-function rangeOf(sources: Sources, { span: [source, first, , last], kind }: Marker): Range {
-    const lines = sources.lines(source);
-    let top = first;
-    while (/^\s*\\\*/.test(lines[top - 2] ?? '')) top -= 1;
-    return [top - 1, kind === 'entered' && last - first >= MAX_UNFOLDED_LINES ? first : last];
+function rangeOf(sources: Sources, { span, kind }: Marker): Range {
+    const [, first, , last] = span;
+    return [lineAbove(sources, span), kind === 'entered' && last - first >= MAX_UNFOLDED_LINES ? first : last];
 }

@@ -15,7 +15,11 @@ export function Traffic({ run, step, select }: { run: Run; step: number; select:
     const otherEnd = ({ sent, received, lost }: Message) => {
         if (sent !== step) return sent === undefined ? 'sender unknown' : link('sent', sent);
         if (received !== undefined) return link('received', received);
-        return lost === undefined ? 'not received' : lost === step ? 'lost' : link('lost', lost);
+        if (lost === undefined) return 'still in transit';
+        if (lost !== step) return link('lost', lost);
+        return ['trace', 'simulation'].includes(run.document.origin)
+            ? 'lost: a later message has arrived instead'
+            : 'dropped: the mapping macro did not add it, as on a full or lossy link';
     };
     const messages = run.messagesAt(step);
     const entry = (position: number) => {

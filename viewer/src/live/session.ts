@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Live, RunDocument, Value } from '../run/document';
 import { Run } from '../run/run';
+import { post } from '../shell/host';
 
 export type Evaluation = { value: Value } | { error: string };
 
@@ -22,14 +23,8 @@ const POLL_INTERVAL_MS = 500;
 const UNREACHABLE = 'The server does not answer. Is `mpcal-build explore` still running?';
 
 async function call<T>(request: object): Promise<T | { error: string }> {
-    const token = new URLSearchParams(location.search).get('token') ?? '';
-    try {
-        const headers = { 'Content-Type': 'application/json', 'X-Mpcal-Token': token };
-        const response = await fetch('/api', { method: 'POST', headers, body: JSON.stringify(request) });
-        return (await response.json()) as T | { error: string };
-    } catch {
-        return { error: UNREACHABLE };
-    }
+    const reply = await post(request).catch(() => undefined);
+    return (reply as T | undefined) ?? { error: UNREACHABLE };
 }
 
 /** Returns the session of a live run, or `undefined` for a saved one, which never uses the network. */

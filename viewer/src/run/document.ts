@@ -45,8 +45,11 @@ export interface Variable {
 }
 
 export interface Branch {
+    /** The arm or the set that was chosen. */
     span?: number;
     text: string;
+    /** The expression whose value has selected the arm. */
+    condition?: number;
 }
 
 export interface Step {

@@ -2,6 +2,9 @@
 
 import type { RunDocument, Span, Step } from './document';
 
+/** The start of a PlusCal definition, or of a TLA+ definition at the left margin. */
+const HEADING = /^\s*(?:mapping\s+macro|macro|procedure|archetype)\s+\w+|^\w+(?=(?:\([^()]*\))?\s*==)/;
+
 export class Sources {
     private readonly files: string[][];
     private readonly comments = new Map<number, string | undefined>();
@@ -53,9 +56,7 @@ export class Sources {
     definition([source, line]: Span): { line: number; heading: string } | undefined {
         const lines = this.lines(source);
         for (let number = line; number > 0; number -= 1) {
-            const heading = /^\s*((?:mapping\s+macro|macro|procedure|archetype)\s+\w+)/.exec(
-                lines[number - 1] ?? '',
-            )?.[1];
+            const heading = HEADING.exec(lines[number - 1] ?? '')?.[0].trim();
             if (heading) return { line: number, heading };
         }
         return undefined;

@@ -14,6 +14,8 @@ export interface Summary {
     tags: string[];
     /** The step's changes, or the reason for which it has none. */
     effects: string[];
+    /** The number of further changes. */
+    omitted: number;
 }
 
 const MAX_EFFECTS = 12;
@@ -48,7 +50,6 @@ export function byRelevance(run: Run, edits: Edit[]): Edit[] {
 export function summarize(run: Run, step: Step, edits: Edit[]): Summary {
     const shown = byRelevance(run, edits).slice(0, MAX_EFFECTS);
     const effects = shown.map((edit) => editText(run, edit));
-    if (edits.length > shown.length) effects.push('…');
     const text = step.label === undefined ? step.text?.split('\n').slice(1).join(' ') : step.text;
     if (text) effects.unshift(printable(shorten(text, 300)));
     if (effects.length === 0) {
@@ -58,7 +59,9 @@ export function summarize(run: Run, step: Step, edits: Edit[]): Summary {
     }
     const tags = step.kind && ['failed', 'rejected', 'unchecked'].includes(step.kind) ? [step.kind] : [];
     const name = printable(shorten(run.stepName(step), 300));
-    return { process: run.laneName(step.lane), name, caption: run.sources.caption(step), tags, effects };
+    // A long comment often starts with a name and a colon.
+    const caption = run.sources.caption(step)?.replace(/^(.{8,40}?)[:,] .{20,}/, '$1');
+    return { process: run.laneName(step.lane), name, caption, tags, effects, omitted: edits.length - shown.length };
 }
 
 /** The summaries of a run's steps, computed when they are first shown. */
@@ -81,6 +84,7 @@ export class Summaries {
             ({ variable }) => !hasArrows || !run.channels.has(run.variables[variable]?.name ?? ''),
         );
         const summary = summarize(run, run.step(index), own.length > 0 ? own : edits);
+        summary.caption = receipt(run, index) ?? summary.caption;
         for (const { kind, start } of run.faultsAt(index)) {
             const tag = kind === 'other' ? 'fault' : kind;
             if (start === index && !summary.tags.includes(tag)) summary.tags.push(tag);
@@ -91,6 +95,26 @@ export class Summaries {
         this.cache.set(index, summary);
         return summary;
     }
+}
+
+/** Names the message that a step receives. That tells the steps of one label apart better than a comment does. */
+function receipt(run: Run, step: number): string | undefined {
+    const [first, ...others] = run.messagesAt(step).filter(({ received }) => received === step);
+    if (!first) return undefined;
+    const kind = /^[\w-]+(?= \w+=)/.exec(first.label)?.[0] ?? printable(shorten(first.label, 24));
+    const sender = run.laneName(first.from);
+    return `receives ${kind}${sender ? ` from ${sender}` : ''}${others.length > 0 ? ` and ${others.length} more` : ''}`;
+}
+
+/** Returns the second line of a summary: as many whole effects as fit into `room` characters, and at least one. */
+export function fitEffects({ effects, omitted }: Summary, room: number): string {
+    const line = (count: number) => {
+        const rest = effects.length - count + omitted;
+        return effects.slice(0, count).join(', ') + (rest > 0 ? `, ${rest} more` : '');
+    };
+    let count = effects.length;
+    while (count > 1 && line(count).length > room) count -= 1;
+    return line(count);
 }
 
 /** Returns the first line of a summary as plain text. */

@@ -83,7 +83,7 @@ export function App({ initial }: { initial: Run }) {
                 )}
                 {hasSteps && <Inspector view={view} step={step} select={select} />}
                 {!hasSteps && !session && (
-                    <div class="inspector">
+                    <div class="details">
                         <Verdict run={run} />
                         <p class="muted">There are no steps to show.</p>
                     </div>

@@ -54,7 +54,7 @@ export function verified(stem) {
 export const section = (name) => page.getByRole('region', { name, exact: true });
 export const text = async (locator) => (await locator.innerText()).replace(/\s+/g, ' ');
 export const rows = () => page.getByRole('option');
-export const selectedStep = async () => Number(/\d+/.exec(await page.locator('.inspector > h2').textContent())[0]);
+export const selectedStep = async () => Number(/\d+/.exec(await page.locator('.details > h2').textContent())[0]);
 
 /** Saves the page in both themes if the variable SCREENSHOTS names a directory. */
 export async function screenshot(name) {
