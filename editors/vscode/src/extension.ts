@@ -6,6 +6,7 @@ import { LanguageClient } from 'vscode-languageclient/node';
 
 import { command, includes, modelOf } from './command';
 import { Counterexample } from './counterexample';
+import { Explorer } from './explore';
 import { showOutput, OutputProvider } from './output';
 import { Verifier } from './verify';
 
@@ -21,14 +22,17 @@ export async function activate(context: vscode.ExtensionContext): Promise<void> 
     );
     const counterexample = new Counterexample();
     const verifier = new Verifier(counterexample);
+    const explorer = new Explorer();
     const on = (name: string, run: (argument?: string) => unknown): vscode.Disposable =>
         vscode.commands.registerCommand(name, run);
     context.subscriptions.push(
         client,
         counterexample,
         verifier,
+        explorer,
         vscode.workspace.registerTextDocumentContentProvider(OutputProvider.scheme, new OutputProvider(client)),
         on('mpcal.verify', (uri) => verifier.verify(uri)),
+        on('mpcal.explore', (uri) => explorer.explore(uri)),
         on('mpcal.stop', () => verifier.stop()),
         on('mpcal.tlc', (uri) => checkWithTlc(uri)),
         on('mpcal.run', (uri) => runProgram(uri)),

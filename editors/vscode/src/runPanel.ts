@@ -21,14 +21,17 @@ export class RunPanel implements vscode.Disposable {
     show(model: vscode.Uri, file: string, hasFailed: boolean): void {
         try {
             if (!hasFailed && !this.panel) return;
-            // A check that ends before its search, as for a false assumption, writes no page.
+            // A check that ends before its search, as for a syntax error, writes no page.
             if (!existsSync(file)) {
                 this.panel?.dispose();
                 return;
             }
             const html = readFileSync(file, 'utf8');
             this.model = model;
-            this.panel ??= this.create();
+            if (!this.panel) {
+                this.panel = createPanel('Run', () => this.model);
+                this.panel.onDidDispose(() => (this.panel = undefined));
+            }
             this.panel.title = `Run of ${path.basename(model.fsPath)}`;
             this.panel.webview.html = html;
             if (hasFailed) this.panel.reveal(undefined, true);
@@ -43,25 +46,25 @@ export class RunPanel implements vscode.Disposable {
         this.panel?.dispose();
         rmSync(this.directory, { recursive: true, force: true });
     }
+}
 
-    private create(): vscode.WebviewPanel {
-        const position = { viewColumn: vscode.ViewColumn.Beside, preserveFocus: true };
-        const options = { enableScripts: true, localResourceRoots: [], retainContextWhenHidden: true };
-        const panel = vscode.window.createWebviewPanel('mpcal.runPanel', 'Run', position, options);
-        panel.onDidDispose(() => (this.panel = undefined));
-        panel.webview.onDidReceiveMessage((message: Record<string, unknown>) => this.save(message));
-        return panel;
-    }
+/** Opens a panel for the page of a run. `model` returns the file beside which exported diagrams are offered. */
+export function createPanel(title: string, model: () => vscode.Uri | undefined): vscode.WebviewPanel {
+    const position = { viewColumn: vscode.ViewColumn.Beside, preserveFocus: true };
+    const options = { enableScripts: true, localResourceRoots: [], retainContextWhenHidden: true };
+    const panel = vscode.window.createWebviewPanel('mpcal.runPanel', title, position, options);
+    panel.webview.onDidReceiveMessage((message: Record<string, unknown>) => save(model(), message));
+    return panel;
+}
 
-    /** Saves an exported diagram, since a webview cannot download files. */
-    private async save({ type, name, text }: Record<string, unknown>): Promise<void> {
-        if (type !== 'save' || typeof name !== 'string' || typeof text !== 'string' || !this.model) return;
-        const target = await vscode.window.showSaveDialog({ defaultUri: vscode.Uri.joinPath(this.model, '..', path.basename(name)) });
-        if (!target) return;
-        try {
-            await vscode.workspace.fs.writeFile(target, Buffer.from(text));
-        } catch (error) {
-            void vscode.window.showErrorMessage(`${target.fsPath} cannot be written: ${String(error)}`);
-        }
+/** Saves an exported diagram, since a webview cannot download files. */
+async function save(model: vscode.Uri | undefined, { type, name, text }: Record<string, unknown>): Promise<void> {
+    if (type !== 'save' || typeof name !== 'string' || typeof text !== 'string' || !model) return;
+    const target = await vscode.window.showSaveDialog({ defaultUri: vscode.Uri.joinPath(model, '..', path.basename(name)) });
+    if (!target) return;
+    try {
+        await vscode.workspace.fs.writeFile(target, Buffer.from(text));
+    } catch (error) {
+        void vscode.window.showErrorMessage(`${target.fsPath} cannot be written: ${String(error)}`);
     }
 }

@@ -92,6 +92,15 @@ try {
     await page.locator('.view-line', { hasText: 'acquire:' }).waitFor();
     await picture('counterexample');
 
+    // The live page takes a step through the extension.
+    await run('View: Close All Editors');
+    await open('lock.tla');
+    await run('MPCal: Explore the Model');
+    await diagram.getByRole('list', { name: 'Enabled steps' }).getByRole('button').first().click();
+    await diagram.getByText('Pick step 3').waitFor();
+    await picture('explore');
+    await page.locator('.tab', { hasText: /^lock\.tla/ }).click();
+
     // What the model becomes stands beside it.
     await run('MPCal: Show the Rust');
     await page.locator('.view-line', { hasText: 'generated from' }).first().waitFor();
