@@ -81,11 +81,11 @@ impl<'m> Logs<'m> {
 
     /// Returns how many steps of process `n` a crash may have undone, starting with the step that has the index `at`.
     ///
-    /// If the log shows a restart within [`MAX_UNDONE_STEPS`] steps, the result is the number of steps before that
+    /// If the log shows a later restart within [`MAX_UNDONE_STEPS`] steps, the result is the number of steps before that
     /// restart. If the process was killed and has only one step left, the result is 1. Otherwise it is 0.
     pub(super) fn in_doubt_count(&self, n: usize, at: usize) -> usize {
         let restarts = &self.restarts[n];
-        let distance = restarts.get(restarts.partition_point(|restart| *restart < at)).map(|restart| restart - at);
+        let distance = restarts.get(restarts.partition_point(|restart| *restart <= at)).map(|restart| restart - at);
         let is_last = || usize::from(at + 1 == self.of(n).len() && self.was_killed[n]);
         distance.filter(|distance| *distance < MAX_UNDONE_STEPS).unwrap_or_else(is_last)
     }
