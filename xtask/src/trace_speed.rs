@@ -54,11 +54,12 @@ const RUNS: &[Run] = &[
     example("counter", 1_000, ["--changes #", "NumNodes = 3 Changes = *", "--open wishes"]),
     example("dqueue", 5_000, ["--consumers 3 --items #", "NumConsumers = 3 NumItems = #", ""]),
     example("echo", 1, ["", "NumCallers = 3 Rounds = 1000", ""]),
-    example("loadbalancer", 100, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Wishes = * Faults = *", "--open wishes --open files"]),
+    example("loadbalancer", 20, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Wishes = * Faults = *", "--open wishes --open files"]),
     example("locksvc", 200, ["--quiet --work 0 --clients # --rounds 2", "NumClients = #", ""]),
     example("modular/consensus", 50, ["--clients 2 --rounds #", "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = *", "--open agreement --without Replica"]),
     example("modular/store", 50, ["--clients 2 --rounds #", "NumReplicas = 3 NumClients = 6 Rounds = # Places = 1 Commands = {} Crashes = *", "--open agreement --open clients --without Server"]),
-    example("nested", 300, ["--visits #", "NumDesks = 3 Names = {} Visits = *", "--open visits --without Replica"]),
+    // The merges of this example's own resource are not recorded, and the search cannot guess so many.
+    example("nested", 300, ["--visits #", "NumDesks = 3 Names = {} Visits = *", "--open visits --open signatures --without Replica"]),
     example("nested/growset", 300, ["--visits #", "NumReplicas = 3 Elements = {} Additions = *", "--open requests --without Desk"]),
     example("pbkv", 2_000, ["--clients 2 --commands # --kills 2", "NumClients = 2 Together = 256 Keys = {} Commands = * Doubts = * Delays = *", "--open users"]),
     example("proxy", 1_000, ["--backends 3 --clients 2 --rounds #", "NumBackends = 3 NumClients = 2 Rounds = #", ""]),
@@ -153,15 +154,19 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
             ((f64::from(run.size) * scale).ceil() as u32, target.join("trace-speed").join(run.name));
         let logs = directory.join("steps");
         let mut best = [f64::INFINITY; 3];
+        // A program that creates its own log cannot be made to buffer it.
+        let modes = [(None, false), (Some(&*logs), false), (Some(&*logs), true)];
+        let modes = &modes[..if run.arguments.contains("--step-log") { 2 } else { 3 }];
         for _ in 0..arguments.overhead {
-            for (best, (logs, is_buffered)) in
-                best.iter_mut().zip([(None, false), (Some(&*logs), false), (Some(&*logs), true)])
-            {
+            for (best, &(logs, is_buffered)) in best.iter_mut().zip(modes) {
                 *best = best.min(run.record(&examples, size, logs, is_buffered)?);
             }
         }
-        let [logged, buffered] = [best[1], best[2]].map(|seconds| 100.0 * (1.0 - best[0] / seconds));
-        let extra = if arguments.overhead > 0 { format!(" {logged:.0} % | {buffered:.0} % |") } else { String::new() };
+        let slowdown = |seconds: f64| match seconds.is_finite() {
+            true => format!(" {:.0} % |", 100.0 * (1.0 - best[0] / seconds)),
+            false => " |".to_owned(),
+        };
+        let extra = if arguments.overhead > 0 { slowdown(best[1]) + &slowdown(best[2]) } else { String::new() };
         run.record(&examples, size, Some(&logs), false)?;
         fs::write(directory.join("trace.cfg"), run.configuration(size))?;
         let model = run.directory().join(run.name.rsplit('/').next().unwrap_or(run.name)).with_extension("tla");
