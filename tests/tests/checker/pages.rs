@@ -225,6 +225,7 @@ fn a_plain_specification_has_a_timeline_with_its_cycle() {
     let (cycle, _) = page(&directory, "verify m.tla", "");
     let (hours, start) = (cycle.values("hour"), cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize);
     assert!(list(&cycle.0["lanes"]).is_empty() && hours.len() == start + 4 && hours.last() == hours.get(start));
+    assert_eq!(cycle.text(&cycle.0["outcome"]["span"]), "Stops == <>[](hour = 0)");
     assert!(cycle.text(&cycle.0["labels"][0]["span"]).contains("hour' = (hour + 1) % 3"));
     fs::write(directory.path().join("m.cfg"), "SPECIFICATION Spec").unwrap();
     assert_eq!(page(&directory, "verify m.tla", "").0 .0["outcome"]["kind"], "ok");

@@ -34,6 +34,18 @@ impl<'s> Listing<'s> {
         Branch::new(self.span(run, arm), decision.describe(self.sources), condition)
     }
 
+    /// Returns the lines of the definition `name == …` that starts at the left margin, up to the next unindented line.
+    pub(super) fn definition(&self, run: &mut Run, name: &str) -> Option<SpanId> {
+        let is_head = |line: &str| line.strip_prefix(name).is_some_and(|rest| rest.trim_start().starts_with("=="));
+        let file = self.sources.files().find(|file| file.text.lines().any(is_head))?;
+        let text = user_text(file);
+        let mut lines = (1..).zip(text.lines()).skip_while(|(_, line)| !is_head(line));
+        let first = lines.next()?;
+        let is_continued = |(_, line): &(usize, &str)| line.starts_with([' ', '\t']) && !line.trim().is_empty();
+        let ((last, line), source) = (lines.take_while(is_continued).last().unwrap_or(first), embed(run, file));
+        Some(run.span(source, (first.0, 1), (last, line.chars().count() + 1)))
+    }
+
     /// Returns the first source line that `text` names as `FILE:LINE`.
     pub(super) fn line_in(&self, run: &mut Run, text: &str) -> Option<SpanId> {
         let mention = |file: &'s Source| {

@@ -26,6 +26,7 @@ impl Page<'_> {
                 self.extend(states);
                 let mut outcome = Outcome::new(OutcomeKind::Liveness, &format!("property {name} is violated"));
                 outcome.cycle = back_to.or(self.run.last());
+                outcome.span = self.listing.definition(&mut self.run, name);
                 outcome
             }
         };
@@ -73,7 +74,12 @@ impl Page<'_> {
             Failure::Step(_) | Failure::Evaluation(..) => OutcomeKind::Error,
         };
         let mut outcome = Outcome::new(kind, &text);
-        outcome.span = self.line_in(&text);
+        outcome.span = match (failure, explanation) {
+            (Failure::Invariant(name) | Failure::Property(name, _), None) => {
+                self.listing.definition(&mut self.run, name)
+            }
+            _ => self.line_in(&text),
+        };
         if matches!(failure, Failure::Step(_)) {
             self.append_failed_step(&text, &mut outcome);
         }
