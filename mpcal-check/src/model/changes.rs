@@ -14,6 +14,10 @@ const MAX_FULL_LEN: usize = 80;
 /// The maximum number of elements that a set may lose for them to be compared with those that it gains.
 const MAX_COMPARED_ELEMENTS: usize = 32;
 
+/// The number of items that must move up for a sequence to count as a queue. In a short tuple, such as one with an item
+/// for each server, that also happens by chance.
+const MIN_SHIFTED_ITEMS: usize = 5;
+
 const INDENT: &str = "    ";
 
 /// Returns the expression for the part of `whole` at `key`, such as `log[2]` or `entry.term`.
@@ -115,7 +119,7 @@ fn equal_parts(old: &Value, new: &Value) -> usize {
 fn write_sequence(f: &mut fmt::Formatter<'_>, path: &str, old: &[&Value], new: &[&Value]) -> fmt::Result {
     let same = old.iter().zip(new).take_while(|(old, new)| old == new).count();
     // A queue of unchanged length has lost its head and gained a last item.
-    let is_shifted = same == 0 && old.len() > 1 && new.starts_with(&old[1..]);
+    let is_shifted = same == 0 && old.len() > MIN_SHIFTED_ITEMS && new.starts_with(&old[1..]);
     let count = old.len().saturating_sub(new.len()).max(is_shifted.into());
     let start = if new[same..].starts_with(&old[same + count..]) { same } else { old.len() - count };
     match count {
@@ -145,6 +149,7 @@ mod tests {
         let long = |last: i64| sequence((1..40).chain([last]));
         let record = |n: i64, log: Value| Value::record([("log", log), ("n", Value::Int(n))]);
         let table = |keys: &[i64]| Value::Function(keys.iter().map(|key| (Value::Int(*key), long(*key))).collect());
+        let pair = |first: i64, second: i64| Value::Seq([long(first), long(second)].into_iter().collect());
         let set = |from: i64| Value::Set((from..from + 40).map(Value::Int).collect());
         for (old, new, shown) in [
             (Value::Int(1), Value::Int(2), "x = 2"),
@@ -153,6 +158,7 @@ mod tests {
             (table(&[1, 2]), table(&[2]), "x has no 1 any more"),
             (Value::Int(1), long(1), &format!("x = {}", long(1))),
             (table(&[1]), table(&[1, 2]), &format!("x[2] = {}", long(2))),
+            (pair(1, 2), pair(2, 3), "x[1][40] = 2\n    x[2][40] = 3"),
             (set(1), set(2), "x loses 1\n    x gains 41"),
             (sequence(1..41), sequence(1..42), "x[41] = 41"),
             (sequence(1..41), sequence(2..41), "x loses item 1"),
