@@ -68,6 +68,10 @@ impl<K: Data, R: MappingMacro<Index = ()>> MappingMacro for Own<K, R> {
         self.resource.class()
     }
 
+    fn is_variable(&self) -> bool {
+        self.resource.is_variable()
+    }
+
     fn value(&self) -> Option<Value> {
         Some(Value::function(Function::from_iter([(self.id.to_value(), self.resource.value()?)])))
     }
