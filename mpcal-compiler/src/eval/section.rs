@@ -21,6 +21,9 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Step};
 use crate::ir::resolved::{Argument, Expr, Initial, PathStep, ProcedureId, VariableId, VariableKind};
 
+/// The number of alternatives up to which the first choice of a guessed step gives each its own limit on paths.
+const MAX_ARMS: usize = 16;
+
 /// All transitions that one process can take from one state.
 #[derive(Debug)]
 pub struct Successors {
@@ -65,7 +68,8 @@ impl Program {
     }
 
     /// Returns the transitions of a process like [`run`](Self::run), but skips paths that fail and tries at most
-    /// `max_paths` paths. Trace validation uses it to guess steps, so faults take nothing from their budgets.
+    /// `max_paths` paths in each outermost arm. Trace validation uses it to guess steps, so faults take nothing from
+    /// their budgets.
     ///
     /// The returned flag is `true` if the limit was not reached, so that the list is complete.
     #[must_use]
@@ -90,19 +94,21 @@ impl Program {
     ) -> (Vec<Transition>, bool) {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return (Vec::new(), true) };
         let (mut run, mut transitions) = (EvalContext::for_replay(self, globals, process), Vec::new());
-        let mut remaining = max_paths;
+        let (mut remaining, mut is_all) = (max_paths, max_paths > 0);
         run.replay_mut().hints = hints.to_vec();
         run.each_path(globals, process, |run| {
-            if remaining == 0 {
-                return ControlFlow::Break(());
-            }
-            remaining -= 1;
-            if run.block(&section.block).is_ok() {
-                transitions.push(run.transition());
+            let Some(left) = remaining.checked_sub(1) else { return ControlFlow::Break(()) };
+            remaining = left;
+            transitions.extend(run.block(&section.block).is_ok().then(|| run.transition()));
+            is_all &= left > 0;
+            // An arm with many paths, such as a receive from a large set, must not hide a later arm, such as a crash.
+            if left == 0 && run.trace.first().is_some_and(|(_, count)| *count <= MAX_ARMS) {
+                run.trace.truncate(1);
+                remaining = max_paths;
             }
             ControlFlow::Continue(())
         });
-        (transitions, remaining > 0)
+        (transitions, is_all)
     }
 
     /// Executes every path through the current critical section of `process`, and returns the resulting transitions.

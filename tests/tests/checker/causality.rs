@@ -134,6 +134,21 @@ fn a_message_that_was_never_sent_is_a_mismatch() {
     assert!(matches!(validate(block, &records, &[], 300).verdict, Verdict::Open(_)));
 }
 
+/// The arm before the crash has more paths than the search tries when it guesses a step.
+#[test]
+fn the_crash_step_is_found_behind_a_wide_choice() {
+    let block = "archetype A(ref x) variables n = 0; { go: while (TRUE) {
+          either { with (m \\in 1..2000) { await x >= 0; n := n + m; x := n; }; } or { n := 0; }; }; }
+        variables x = 0;
+        process (a = 1) == instance A(ref x);";
+    // The second incarnation reads the first one's write, so the crash cannot have undone that.
+    let mut records = log_of(&[(0, 5), (5, 3)].map(|(old, new)| step("A", 1, &[("x", false, old), ("x", true, new)])));
+    records.retain(|record| matches!(record, Record::Step(_)));
+    steps_of(&mut records).last().unwrap().process.2 = 1;
+    let verdict = validate(block, &records, &[], 100).verdict;
+    assert!(matches!(verdict, Verdict::Explained { others: 1, undone: 0, .. }), "{verdict:?}");
+}
+
 /// An archetype that appends the number of its remaining steps to a sequence.
 struct Appender(i64, Resource<(), Seq<i64>>);
 
