@@ -109,7 +109,7 @@ struct Check {
     /// Use this for a variable that is also written from outside the recorded system. This option can be repeated.
     #[arg(long, value_name = "VARIABLE")]
     open: Vec<String>,
-    /// Write the run to this file as an HTML page with a sequence diagram, which marks any step that the model rejects.
+    /// If validation does not succeed, write the run to this file as an HTML page.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Write the matching behaviour, or the longest matching prefix, in the Informal Trace Format (ITF) for trace
@@ -174,14 +174,15 @@ impl Check {
             fs::write(path, format!("{trace}\n"))
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
-        if let Some(path) = &self.html {
+        let is_valid = matches!(verdict, Verdict::Explained { .. });
+        if let Some(path) = self.html.as_ref().filter(|_| !is_valid) {
             let summary = as_text(verdict);
             let build = || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
             let document =
                 mpcal_compiler::with_stack(build).map_err(|why| report::model_error(format, &self.file, &why))?;
             super::page::write(path, &document, format)?;
         }
-        Ok(if matches!(verdict, Verdict::Explained { .. }) { Exit::Success } else { Exit::Failure })
+        Ok(if is_valid { Exit::Success } else { Exit::Failure })
     }
 }
 

@@ -263,13 +263,17 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
         vec![("Client", 1, "ask", ask), ("Server", 2, "serve", serve), ("Server", 2, "rest", Vec::new())]
     };
     write(&directory.path().join("1.steps"), &log_of(&steps(1)));
-    for command in ["trace show 1.steps", "trace check m.tla 1.steps"] {
-        let (page, _) = page(&directory, command, "");
-        assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
-        assert_eq!(list(&page.0["steps"][2]["branches"]).len(), if command.contains("check") { 2 } else { 0 });
-    }
+    // Scripts may take the existence of the file for a failure.
+    let mut check = Command::new(env!("CARGO_BIN_EXE_mpcal"));
+    let valid = check.args("trace check --html m.html m.tla 1.steps".split(' ')).current_dir(directory.path()).output();
+    assert!(valid.unwrap().status.success() && !directory.path().join("m.html").exists());
+    let (shown, _) = page(&directory, "trace show 1.steps", "");
     fs::write(directory.path().join("m.cfg"), "INVARIANT Unseen").unwrap();
     let (violation, _) = page(&directory, "trace check m.tla 1.steps", "");
+    for (page, branch_count) in [(&shown, 0), (&violation, 2)] {
+        assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
+        assert_eq!(list(&page.0["steps"][2]["branches"]).len(), branch_count);
+    }
     assert!(violation.0["outcome"]["step"] == 2 && !list(&violation.0["outcome"]["explanation"]).is_empty());
     write(&directory.path().join("1.steps"), &log_of(&steps(5)));
     let (page, _) = page(&directory, "trace check m.tla 1.steps", "");
