@@ -44,6 +44,9 @@ struct Candidate {
     is_posted: bool,
 }
 
+/// A channel and a path in it.
+type Mailbox = (usize, Vec<Value>);
+
 /// The candidates of a run, and the tables that match each receive with its send.
 #[derive(Default)]
 pub(crate) struct Ledger {
@@ -54,7 +57,7 @@ pub(crate) struct Ledger {
     channels: Vec<Channel>,
     candidates: Vec<Candidate>,
     /// The candidates in transit, oldest first, by value and then by channel and path.
-    in_transit: HashMap<Value, BTreeMap<(usize, Vec<Value>), VecDeque<usize>>>,
+    in_transit: HashMap<Value, BTreeMap<Mailbox, VecDeque<usize>>>,
     /// The channels in which a process has read at the index of another one. Their indices are not addresses.
     shared: HashSet<usize>,
     /// The latest received candidate of each link, which is a sender, a channel and a path. Only `accesses` uses it.
