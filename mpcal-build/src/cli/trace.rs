@@ -109,7 +109,7 @@ struct Check {
     /// Use this for a variable that is also written from outside the recorded system. This option can be repeated.
     #[arg(long, value_name = "VARIABLE")]
     open: Vec<String>,
-    /// Write the run to this file as an HTML page with a sequence diagram, which marks any step that the model rejects.
+    /// If validation does not succeed, write the run to this file as an HTML page.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Write the matching behaviour, or the longest matching prefix, in the Informal Trace Format (ITF) for trace
@@ -174,14 +174,15 @@ impl Check {
             fs::write(path, format!("{trace}\n"))
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
-        if let Some(path) = &self.html {
+        let is_valid = matches!(verdict, Verdict::Explained { .. });
+        if let Some(path) = self.html.as_ref().filter(|_| !is_valid) {
             let summary = as_text(verdict);
             let build = || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
             let document =
                 mpcal_compiler::with_stack(build).map_err(|why| report::model_error(format, &self.file, &why))?;
             super::page::write(path, &document, format)?;
         }
-        Ok(if matches!(verdict, Verdict::Explained { .. }) { Exit::Success } else { Exit::Failure })
+        Ok(if is_valid { Exit::Success } else { Exit::Failure })
     }
 }
 
@@ -323,6 +324,9 @@ fn as_text(verdict: &Verdict) -> String {
     }
 }
 
+/// The number of characters after which a variable or a process is cut off in the text of a divergence.
+const MAX_COMPONENT: usize = 500;
+
 /// Describes where the trace diverges from the model: the next recorded step of each process, and the model's state.
 fn divergence_text(frontier: &Divergence) -> String {
     let Divergence { explained, all, next, state, .. } = frontier;
@@ -331,7 +335,10 @@ fn divergence_text(frontier: &Divergence) -> String {
         text += &format!("  step {} of {}, {}: {}\n", blocked.number, blocked.process, blocked.label, blocked.why);
     }
     text += "in this state of the model:\n";
-    state.iter().for_each(|component| text += &format!("    {component}\n"));
+    for component in state {
+        let end = component.char_indices().nth(MAX_COMPONENT).map(|(end, _)| end);
+        text += &format!("    {}{}\n", &component[..end.unwrap_or(component.len())], end.map_or("", |_| "…"));
+    }
     text
 }
 

@@ -172,13 +172,29 @@ const FAULTS: &[Fault] = &[
         replacement: "match @@ (self :> commit)",
         violates: "HaltsAreJustified",
     },
+    Fault {
+        description: "group commit never releases its entries",
+        config: "batching",
+        constants: &[],
+        text: "change <= applied /\\ applied < Last(snapshot, log)",
+        replacement: "change <= applied",
+        violates: "EveryoneIsAnswered",
+    },
 ];
 
 /// Returns `true` if TLC takes a long time to find the bug.
 fn is_long(fault: &Fault) -> bool {
     !matches!(
         fault.config,
-        "sessions" | "pre-vote" | "quorum" | "old-copy" | "forwarding" | "bytes" | "lost-disk" | "heartbeats"
+        "sessions"
+            | "pre-vote"
+            | "quorum"
+            | "old-copy"
+            | "forwarding"
+            | "bytes"
+            | "lost-disk"
+            | "heartbeats"
+            | "batching"
     )
 }
 
@@ -237,7 +253,8 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
         let violation = format!(" {} is violated", fault.violates);
         let error = report["error"].as_str().unwrap_or_default();
         assert!(error.ends_with(&violation), "{}: {error}", fault.description);
-        let Some(tools) = tools else { continue };
+        // TLC does not name a violated liveness property, and neither tool finds the shortest lasso.
+        let Some(tools) = tools.filter(|_| fault.config != "batching") else { continue };
         if !checks_all && (is_long(fault) || !is_nightly() && fault.config != "sessions") {
             continue;
         }
@@ -272,6 +289,7 @@ fn lease_membership_and_liveness_configurations_hold() {
         "founding.cfg",
         "old-copy.cfg",
         "heartbeats.cfg",
+        "batching.cfg",
     ];
     for config in
         sample(["leases.cfg", "lease-transfer.cfg", "learners.cfg", "lost-disk.cfg"], 1).into_iter().chain(small)
