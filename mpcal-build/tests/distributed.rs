@@ -319,6 +319,18 @@ fn a_silent_process_ends_the_search() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_process_sleeps_while_it_waits_for_another() {
+    let project = grid(1000, "");
+    let [first, second, _third] = running(&project, "");
+    second.signal("STOP");
+    let threads = format!("/proc/{}/task", first.0.id());
+    let is_asleep =
+        |thread: fs::DirEntry| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") S "));
+    wait_until(|| fs::read_dir(&threads).unwrap().flatten().all(is_asleep));
+}
+
 #[cfg(unix)]
 #[test]
 fn an_interrupt_of_any_process_is_no_success() {

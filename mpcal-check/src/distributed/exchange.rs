@@ -8,7 +8,7 @@ use std::net::{Shutdown, TcpStream};
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use serde::de::{DeserializeOwned, Visitor};
@@ -121,7 +121,8 @@ impl Exchange {
         // Dropping the guard would join the network threads, and the one that reads from a lost peer never ends.
         std::mem::forget(threads);
         let allocator = Allocator::Tcp(builders.pop().expect("there is one worker").build());
-        let mut worker = Worker::new(WorkerConfig::default(), allocator, None);
+        // A worker without a timer never parks, so it would take a core from the network threads while it waits.
+        let mut worker = Worker::new(WorkerConfig::default(), allocator, Some(Instant::now()));
         let inbox = Rc::<RefCell<Vec<Packet>>>::default();
         let arrived = inbox.clone();
         let (input, probe) = worker.dataflow::<u128, _, _>(|scope| {
