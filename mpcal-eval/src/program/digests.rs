@@ -215,6 +215,16 @@ impl Digests {
         m: &Machine,
         changes: impl Iterator<Item = (u32, ValueId)>,
     ) -> u128 {
+        // A distributed search gets here for every successor, and usually has no symmetry.
+        if group.len() == 1 {
+            let mut sum = self.current[0];
+            for (slot, value) in changes {
+                let new = self.contribution(group, m, slot as usize, value);
+                let old = self.loaded[slot as usize].1 as usize;
+                sum = sum.wrapping_sub(self.hashes[old]).wrapping_add(self.hashes[new]);
+            }
+            return mix(sum);
+        }
         self.scratch.copy_from_slice(&self.current);
         for (slot, value) in changes {
             let new = self.contribution(group, m, slot as usize, value);
