@@ -245,6 +245,7 @@ where
         if visited != summary.counts.visited || self.system.merge_findings(&summary.findings).is_none() {
             return Err(failed(file, corrupt()));
         }
+        self.total.counts = summary.counts;
         if process == 0 {
             self.own = Summary { counts: summary.counts, taken: summary.taken, ..Summary::default() };
         }

@@ -31,6 +31,9 @@ use crate::store::visited::VisitedSet;
 /// latency, and reacts later to limits.
 const ROUND_TIME: Duration = Duration::from_millis(100);
 
+/// The distance from the state limit, in multiples of the largest round, within which states are counted exactly.
+const LIMIT_MARGIN: u64 = 4;
+
 /// The point that a search has reached, which is the same on all processes.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(super) struct Position {
@@ -75,7 +78,9 @@ pub(super) struct Node<'n, 'm, S: Distributable> {
     /// This process's counts. Process 0 also carries the counts and the coverage from before a resumption.
     pub(super) own: Summary,
     /// The status of all processes after the last round.
-    total: Status,
+    pub(super) total: Status,
+    /// The largest number of states that all processes together have added in one round.
+    max_growth: u64,
     last_report: Duration,
     /// The time at which the next checkpoint is due, measured from the start of the search.
     pub(super) checkpoint_due: Duration,
@@ -122,6 +127,7 @@ where
             position: Position::default(),
             own: Summary::default(),
             total: Status::default(),
+            max_growth: 0,
             last_report: deadline.elapsed(),
             checkpoint_due: Duration::ZERO,
             unsaved: None,
@@ -333,12 +339,15 @@ where
     /// Exchanges the states of this round, and takes the decisions that all processes take.
     fn end_round(&mut self, is_listing: bool, stop: Option<Stop>) -> Result<Option<Ending>, Error> {
         self.flush(Kind::Successors);
-        if self.options.limits.states < u64::MAX {
+        // An exact count costs a pass over the spill files, and matters only near the limit.
+        let before = self.total.counts.distinct();
+        if before.saturating_add(LIMIT_MARGIN * self.max_growth) >= self.options.limits.states {
             self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
         }
         let own = self.status(is_listing, stop);
         let (all, packets) = self.exchange.end_round(&own)?;
         self.total = all.into_iter().fold(Status::default(), Status::plus);
+        self.max_growth = self.max_growth.max(self.total.counts.distinct().saturating_sub(before));
         self.receive(packets)?;
         self.report_progress();
         let (is_level_done, stop) = (self.total.left == 0, self.total.stop.take());
