@@ -92,7 +92,7 @@ pub struct Usage {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// This process has met an error that a search on one process can also have.
+    /// An error in this process that an ordinary search can also return.
     #[error(transparent)]
     Search(#[from] search::Error),
     /// The model or the options need a search on one process.
@@ -124,7 +124,7 @@ where
     S::Worker: Send,
 {
     if !matches!(options.way, Strategy::BreadthFirst) || options.dump.is_some() {
-        return Err(Error::Unsupported("only a breadth-first search without a state dump can".to_owned()));
+        return Err(Error::Unsupported("it must be breadth-first and write no state dump".to_owned()));
     }
     let model = system.prepare().map_err(Error::Unsupported)?;
     let deadline = options.deadline();

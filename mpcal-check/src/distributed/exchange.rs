@@ -196,7 +196,7 @@ impl Exchange {
         Ok(((0..self.process_count()).map(decode).collect::<Result<_, _>>()?, packets))
     }
 
-    /// Spends a round on telling all processes `own`, and returns the value of each.
+    /// Broadcasts `own` in a round of its own, and returns the value of each process.
     pub(super) fn gather<T: Serialize + DeserializeOwned>(&mut self, own: &T) -> Result<Vec<T>, Error> {
         self.end_round(own).map(|(all, _)| all)
     }

@@ -95,8 +95,8 @@ impl Hello {
     }
 }
 
-/// The state of a process while it meets its peers.
-struct Meeting<'m> {
+/// The state of a process while it connects to its peers.
+struct Handshake<'m> {
     cluster: &'m Cluster,
     own: &'m Hello,
     interrupt: Option<&'m AtomicBool>,
@@ -119,15 +119,15 @@ pub(super) fn connect(
         return Err(Error::Setup(format!("there is no process {process} among {count}: the first has the index 0")));
     }
     let sockets = (0..count).map(|_| None).collect();
-    let mut meeting = Meeting { cluster, own, interrupt, start: Instant::now(), sockets, mismatch: None };
-    let met = meeting.meet();
-    meeting.mismatch.map_or(met, Err).map(|()| meeting.sockets).map_err(Error::Setup)
+    let mut handshake = Handshake { cluster, own, interrupt, start: Instant::now(), sockets, mismatch: None };
+    let result = handshake.run();
+    handshake.mismatch.map_or(result, Err).map(|()| handshake.sockets).map_err(Error::Setup)
 }
 
-impl Meeting<'_> {
-    fn meet(&mut self) -> Result<(), String> {
+impl Handshake<'_> {
+    fn run(&mut self) -> Result<(), String> {
         let cluster = self.cluster;
-        // Nobody connects to process 0.
+        // No peer connects to process 0.
         let listener = (cluster.process > 0).then(|| self.listen()).transpose()?;
         let higher = cluster.process + 1..cluster.addresses.len();
         for peer in higher.clone() {

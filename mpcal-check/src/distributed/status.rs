@@ -1,4 +1,4 @@
-//! The messages that every process tells all others. All processes combine them in the same way, so they reach the same
+//! The messages that every process broadcasts. All processes combine them in the same way, so they reach the same
 //! decisions without a coordinator.
 
 use serde::{Deserialize, Serialize};

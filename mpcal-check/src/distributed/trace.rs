@@ -21,7 +21,7 @@ use crate::store::visited::VisitedEntry;
 pub(super) type Layer = BTreeSet<VisitedEntry>;
 
 /// A state that the replay has reached.
-struct Reached {
+struct ReplayNode {
     key: Fingerprint,
     state: Vec<u32>,
     /// The index of the previous state and the step from it, or `None` for an initial state.
@@ -97,7 +97,7 @@ where
         system.each_initial(&mut |state| {
             let key = lane.key(system, state);
             if initial.remove(&VisitedEntry::new(key, None)) {
-                reached.push(Reached { key, state: state.to_vec(), from: None });
+                reached.push(ReplayNode { key, state: state.to_vec(), from: None });
             }
             match initial.is_empty() {
                 true => ControlFlow::Break(()),
@@ -115,7 +115,7 @@ where
                 for (action, state) in successors {
                     let key = lane.key(system, &state);
                     if layer.remove(&VisitedEntry::new(key, Some(reached[from].key))) {
-                        reached.push(Reached { key, state, from: Some((from, action)) });
+                        reached.push(ReplayNode { key, state, from: Some((from, action)) });
                     }
                 }
             }

@@ -22,7 +22,7 @@ use crate::store::visited::VisitedEntry;
 /// The meaning of the bytes of a packet or of a block in a checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Kind {
-    /// The value that a process tells all others in a round.
+    /// The value that a process sends to all processes in a round.
     Broadcast,
     Definitions,
     /// A batch of states with their entries. Those that the receiver has not visited join its next level.
