@@ -91,8 +91,9 @@ impl Recorder {
     #[inline]
     fn push_flagged(&mut self, key: Fingerprint, row: &StateVector, mut flags: u8) -> io::Result<()> {
         let (key, open) = (key_of(key), &mut self.open);
-        let mut end = open.next_edge();
-        for at in end..open.edges.len() {
+        let start = open.next_edge();
+        let mut end = start;
+        for at in start..open.edges.len() {
             let OpenEdge { target, label, changes } = &open.edges[at];
             // A step that changes nothing is stuttering, which every state has.
             let is_change = |[component, id]: &[u32; 2]| row[*component as usize] != *id;
