@@ -81,7 +81,7 @@ pub(crate) struct SearchCounters {
 type CheckpointHeader<'h, C> = (&'h str, C, [usize; 2], u64);
 
 /// Writes a checkpoint to `file`, replacing any earlier one atomically. `values` is the system's serialized mapping
-/// from ids to values.
+/// from ids to values. After an error, the earlier checkpoint is intact and no temporary file remains.
 pub(crate) fn save(
     file: &Path,
     counts: &SearchCounters,
@@ -93,7 +93,25 @@ pub(crate) fn save(
     let mut name = file.as_os_str().to_owned();
     name.push(".new");
     let new = PathBuf::from(name);
-    let mut out = BufWriter::new(File::create(&new)?);
+    let written = write_file(File::create(&new)?, counts, values, levels, visited, graph);
+    let saved = written.and_then(|()| std::fs::rename(&new, file));
+    if saved.is_err() {
+        // A partial file would keep a full disk full, and the search goes on and may need to spill there.
+        let _ = std::fs::remove_file(&new);
+    }
+    saved
+}
+
+/// Writes all blocks of a checkpoint to `file`, flushes it with fsync and closes it.
+fn write_file(
+    file: File,
+    counts: &SearchCounters,
+    values: &[u8],
+    levels: [&mut Frontier; 2],
+    visited: &VisitedSet,
+    graph: Option<GraphWriter<'_>>,
+) -> io::Result<()> {
+    let mut out = BufWriter::new(file);
     let [level, next] = levels;
     let levels = [level.blocks()?, next.blocks()?];
     let head: CheckpointHeader<'_, &SearchCounters> =
@@ -112,8 +130,7 @@ pub(crate) fn save(
         write(GRAPH_MARKER, &mut out)?;
         graph(&mut |block| write(block, &mut out))?;
     }
-    out.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
-    std::fs::rename(new, file)
+    out.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()
 }
 
 /// Restores a search from the checkpoint in `file`. Fills `levels` (the current and the next frontier) and `visited`,
@@ -212,7 +229,25 @@ pub(crate) fn corrupt() -> io::Error {
 
 #[cfg(test)]
 mod tests {
-    use super::precedes;
+    use super::*;
+    use crate::store::frontier::MemoryBudget;
+
+    fn write_to_full_disk(_: &mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
+        Err(io::Error::other("the disk is full"))
+    }
+
+    #[test]
+    fn a_failed_save_leaves_only_the_earlier_checkpoint() {
+        let directory = tempfile::tempdir().unwrap();
+        let (file, budget) = (directory.path().join("checkpoint"), MemoryBudget::new(u64::MAX, directory.path()));
+        let (mut level, mut next) = (Frontier::new(1, &budget), Frontier::new(1, &budget));
+        let (counts, visited) = (SearchCounters::default(), VisitedSet::new(u64::MAX, directory.path()));
+        std::fs::write(&file, "earlier").unwrap();
+        let graph: GraphWriter<'_> = &write_to_full_disk;
+        assert!(save(&file, &counts, &[], [&mut level, &mut next], &visited, Some(graph)).is_err());
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), "earlier");
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
 
     #[test]
     fn only_earlier_versions_are_outdated() {
