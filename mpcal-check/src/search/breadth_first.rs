@@ -209,7 +209,7 @@ where
         recorders,
         is_first_level: counts.depth == 0,
         graph_bytes: 0,
-        liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due()),
+        liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due() + counts.excluded),
         liveness: liveness.map(Mutex::new),
         continuation,
         stop: AtomicBool::new(false),
@@ -321,6 +321,9 @@ fn resume<S: System>(
         let message =
             format!("the checkpoint was written with deadlock checking {setting}: resume with the same setting");
         return Err(to_error(io::Error::other(message)));
+    }
+    if let Some(monitor) = liveness {
+        monitor.skip_past_checks(visited.len() - counts.excluded);
     }
     Ok(counts)
 }

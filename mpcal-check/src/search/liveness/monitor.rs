@@ -101,6 +101,15 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         self.due
     }
 
+    /// Skips the periodic checks that were due before a checkpoint with this number of `distinct` states.
+    ///
+    /// A search that began with a check would never advance if its time limit were shorter than that check.
+    pub(crate) fn skip_past_checks(&mut self, distinct: u64) {
+        while self.due < distinct {
+            self.due = self.due.saturating_mul(GROWTH);
+        }
+    }
+
     pub(crate) fn has_outcome(&self) -> bool {
         !matches!(self.outcome, Ok(None))
     }

@@ -131,6 +131,26 @@ fn a_checkpoint_keeps_the_graph_or_the_graph_is_rebuilt() {
 }
 
 #[test]
+fn a_resumed_search_does_not_repeat_a_periodic_check() {
+    let (directory, mut system, calls) = (tempfile::tempdir().unwrap(), dials(340).0, Arc::new(AtomicU64::new(0)));
+    let (holds, counter) = (system.holds.clone(), calls.clone());
+    // Only a check evaluates state predicates.
+    system.holds = Arc::new(move |p, from, to| {
+        counter.fetch_add(u64::from(p < STEP), Ordering::Relaxed);
+        holds(p, from, to)
+    });
+    let options = |states, resume| SearchOptions {
+        limits: Limits { states, ..Limits::default() },
+        keep: Some(Checkpoint { file: directory.path().join("checkpoint"), resume }),
+        ..SearchOptions::default()
+    };
+    assert!(run(&system, &returns_to_zero(), &options(105_000, false)).incomplete);
+    assert!(calls.swap(0, Ordering::Relaxed) > 0);
+    assert!(run(&system, &returns_to_zero(), &options(110_000, true)).incomplete);
+    assert_eq!(calls.load(Ordering::Relaxed), 0);
+}
+
+#[test]
 fn a_graph_that_cannot_spill_is_an_error() {
     let (directory, system) = (tempfile::tempdir().unwrap(), dials(50).0);
     // The budget suffices for the frontier and the visited set.
