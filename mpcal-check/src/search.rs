@@ -389,7 +389,9 @@ where
             return Ok(());
         }
     }
-    deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(monitor.graph.bytes()));
+    // The index and the tables of the check have a fixed size, so the memory watch needs no reserve for their growth.
+    let fixed_bytes = monitor.graph.bytes() + monitor.graph.bytes_for_check();
+    deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(fixed_bytes));
     let checked = monitor.check(&WorkerPool::new(search.thread_count() - 1), counts(0), deadline, on_progress);
     result.incomplete = !checked.map_err(|error| search.spill_error(error))?;
     Ok(())
