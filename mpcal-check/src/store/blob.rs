@@ -85,6 +85,14 @@ impl Blob {
         }
     }
 
+    /// Returns the contents of the blob if it is in memory.
+    pub(crate) fn in_memory(&self) -> Option<&[u8]> {
+        match self {
+            Self::InMemory(bytes, _) => Some(&bytes[..]),
+            Self::InFile { .. } => None,
+        }
+    }
+
     /// Returns the length of the blob if it is in a file.
     fn spilled_len(&self) -> Option<u64> {
         match self {

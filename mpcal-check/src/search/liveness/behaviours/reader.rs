@@ -6,7 +6,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::page::{columns, corrupt, unpack_group, EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE};
+use super::page::{columns, corrupt, unpack_group, Page, EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE};
 use super::BehaviourGraph;
 use crate::collections::packed::Column;
 use crate::search::liveness::state_set::StateSet;
@@ -71,10 +71,21 @@ impl Iterator for Steps<'_> {
     }
 }
 
+/// The linked edges of a page that are in memory, with their columns.
+type ResidentEdges<'g> = (&'g [u8], [Column; 3]);
+
+fn resident_edges(page: &Page) -> Option<ResidentEdges<'_>> {
+    let bytes = page.edges.as_ref()?.in_memory()?;
+    Some((bytes, columns(bytes).ok()?))
+}
+
 /// One thread's view of a graph whose pages are all linked.
 pub(crate) struct GraphReader<'g> {
     graph: &'g BehaviourGraph,
     labels: Vec<Arc<[u16]>>,
+    /// For each page, its edges unless they have spilled. Each column's header locates the next one, so parsing them on
+    /// every access would be a chain of dependent cache misses.
+    resident: Vec<Option<ResidentEdges<'g>>>,
     edges: BlobCache,
     rows: BlobCache,
     successors: BlobCache,
@@ -90,6 +101,7 @@ impl<'g> GraphReader<'g> {
         Self {
             graph,
             labels: graph.storage.labels.lock().all.clone(),
+            resident: pages.iter().map(resident_edges).collect(),
             edges: BlobCache::new(bytes / 8 * 5, pages.iter().filter_map(|page| page.edges.as_ref())),
             rows: BlobCache::new(bytes / 8, pages.iter().map(|page| &page.rows)),
             successors: BlobCache::new(bytes / 8, pages.iter().map(|page| &page.successors)),
@@ -128,9 +140,18 @@ impl<'g> GraphReader<'g> {
     #[inline(always)]
     pub(crate) fn steps(&self, from: u32) -> io::Result<Steps<'g>> {
         let at = from as usize / PAGE;
-        let bytes = self.edges.read(at, self.graph.pages[at].edges.as_ref().expect("the graph is linked"))?;
-        let [ends, labels, targets] = columns(&bytes)?;
+        let (bytes, [ends, labels, targets]) = match self.resident[at] {
+            Some((bytes, parsed)) => (Bytes::Borrowed(bytes), parsed),
+            None => self.load_edges(at)?,
+        };
         Ok(Steps { edges: ends.range(&bytes, from % PAGE as u32), bytes, labels, targets, from })
+    }
+
+    /// Reads the edges of the page with index `at` through the cache, and returns them with their columns.
+    fn load_edges(&self, at: usize) -> io::Result<(Bytes<'g>, [Column; 3])> {
+        let bytes = self.edges.read(at, self.graph.pages[at].edges.as_ref().expect("the graph is linked"))?;
+        let parsed = columns(&bytes)?;
+        Ok((bytes, parsed))
     }
 
     /// Returns the step from the state `from` that has this [`Step::edge`].
