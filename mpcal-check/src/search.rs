@@ -105,9 +105,9 @@ impl Checkpoint {
 /// [`Report::stop_reason`].
 #[derive(Clone, Debug)]
 pub struct Spill {
-    /// The memory budget in bytes for the visited set, the frontier and the graph for liveness checking. Interned values
-    /// and memoized transitions stay in memory and do not count. A liveness check needs about 17 bytes per state in
-    /// memory, whatever the budget.
+    /// The memory budget in bytes for the visited set, the frontier and the graph for liveness checking. Interned
+    /// values and memoized transitions stay in memory and do not count. A liveness check needs about 17 bytes per state
+    /// in memory, whatever the budget.
     pub memory: u64,
     /// The directory in which anonymous temporary files are created.
     pub directory: PathBuf,
@@ -201,7 +201,8 @@ pub enum Strategy {
 /// of states has quadrupled, and stops at a violation.
 ///
 /// Calls `on_progress` about once a second. If [`System::checks_states_on_discovery`] is `true`, breadth-first search
-/// also calls it when it has listed the initial states, with a depth of 0, and when it ends. The [crate documentation](crate) has an example.
+/// also calls it when it has listed the initial states, with a depth of 0, and when it ends. The
+/// [crate documentation](crate) has an example.
 ///
 /// # Errors
 ///

@@ -71,7 +71,7 @@ pub(crate) struct BehaviourGraph {
     /// For each page, the number of edges in the pages before it. The last element is the number of all edges.
     first_edges: Vec<u64>,
     index: Index,
-    /// The first page that has not been linked for good.
+    /// The first page that still has edges without a target index.
     first_pending: usize,
     /// The number of pages when linking was last considered.
     last_link: usize,
@@ -119,7 +119,7 @@ impl BehaviourGraph {
     }
 
     /// Returns the approximate number of further bytes that a check needs and cannot spill. The index for linking is
-    /// larger than the tables of the search for cycles, and is not needed at the same time.
+    /// larger than the tables of the search for cycles. It is freed before that search, unless it fits into the budget.
     pub(crate) fn bytes_for_check(&self) -> u64 {
         Index::bytes_for(self.flags.len())
     }

@@ -1,4 +1,4 @@
-//! Sets of state indices, as sparse bitmaps. A set takes 8 bytes for each 32 consecutive states of which it has any.
+//! Sets of state indices, as sparse bitmaps. A set takes 8 bytes for each non-empty block of 32 states.
 
 /// An index into a dense bitmap, and the 32 bits at that index, of which at least one is set.
 pub(crate) type Word = [u32; 2];

@@ -12,7 +12,7 @@ use crate::collections::packed::Column;
 use crate::search::liveness::state_set::StateSet;
 use crate::store::blob::{BlobCache, BlobStore, Bytes};
 
-/// The least size of the caches together, in bytes, whatever the budget.
+/// The minimum total size of the caches, in bytes, whatever the budget.
 const MIN_CACHE_BYTES: u64 = 4 << 20;
 /// The largest size of the cache of decoded states, in bytes.
 const MAX_DECODED_BYTES: u64 = 32 << 20;
