@@ -182,8 +182,8 @@ troke-width":1.5,children:[a("circle",{cx:l,cy:f,r:p?9:i===n?7:5,fill:u!==void 0
 city":.35,"stroke-width":2})),a(Bt,{frame:t,palette:e}),a(qt,{frame:t,palette:e,selected:n}),t.steps.map(o)]})}function jt({run:t,palette:e}){let n=P(()=>{let{messages:s,faults:o}=t,i=(l,f)=>a(ot,{arrow:{fate:l,message:{label:""},from:{x:0,y:12},to:{x:24,y:12}},colour:f,
 width:1.3}),c=a("rect",{x:8,y:3,width:18,height:18,fill:e.warning,"fill-opacity":.3});return[[s.some(({received:l})=>l!==void 0),i("received",e.text),"message, \
 from send to receive"],[s.some(({received:l,lost:f})=>(l??f)===void 0),i("pending",e.text),"still in transit"],[s.some(({lost:l})=>l!==void 0),i("lost",e.danger),
-"lost or dropped"],[o.some(({kind:l})=>l==="crash"),a(Qe,{x:20,y:12,colour:e.danger}),"crash"],[o.some(({kind:l})=>l!=="crash"),c,"partition or other fault"]].filter(
-([l])=>l)},[t,e]),r=t.cycleText();return a("p",{class:"legend",children:[r&&a("span",{class:"cycle",children:["\u21BB ",r]}),n.map(([,s,o])=>a("span",{children:[
+"lost, never arrives"],[o.some(({kind:l})=>l==="crash"),a(Qe,{x:20,y:12,colour:e.danger}),"crash"],[o.some(({kind:l})=>l!=="crash"),c,"partition or other fault"]].
+filter(([l])=>l)},[t,e]),r=t.cycleText();return a("p",{class:"legend",children:[r&&a("span",{class:"cycle",children:["\u21BB ",r]}),n.map(([,s,o])=>a("span",{children:[
 a("svg",{width:34,height:24,"aria-hidden":"true",children:s}),o]})),a("span",{children:"Time runs downwards. Select a step to see its source and state."})]})}var lr=8e6,Kt=6,st=34;function Jt(t,e,n){let[r,s]=M(0),[[o,i],c]=M([0,0]),u=e*46,l=Math.min(u,lr),f=u>l?(u-i)/(l-i):1;X(()=>{let _=t.current;if(!_)return;let g=()=>c(
 [_.clientWidth,Math.max(46,_.clientHeight-st)]),b=()=>s(_.scrollTop),y=new ResizeObserver(g);return y.observe(_),_.addEventListener("scroll",b),g(),()=>{y.disconnect(),
 _.removeEventListener("scroll",b)}},[t]),X(()=>{let _=t.current;if(!_||i===0)return;let[g,b]=[_.scrollTop*f,n*46],y=Math.min(b,Math.max(g,b+46-i)),x=Math.abs(y-
@@ -291,10 +291,10 @@ Rr,{name:r.laneName(f)??"Global variables",isOpen:p,children:d.map(i)},f??-1)},u
 O,{count:s.length,item:c,pinned:u})})}function Rr({name:t,isOpen:e,children:n}){let[r,s]=M(),o=r??e;return a("li",{children:[a("button",{class:"disclosure line \
 group","aria-expanded":o,onClick:()=>s(!o),children:t}),o&&a("ul",{children:n})]})}function fn({run:t,step:e,select:n}){let r=(c,u)=>a("button",{class:"link",onClick:()=>n(u),children:[c," in step ",u+1]}),s=({sent:c,received:u,lost:l})=>c!==e?
 c===void 0?"sender unknown":r("sent",c):u!==void 0?r("received",u):l===void 0?"still in transit":l!==e?r("lost",l):["trace","simulation"].includes(t.document.origin)?
-"lost: a later message has arrived instead":"dropped: the mapping macro did not add it, as on a full or lossy link",o=t.messagesAt(e),i=c=>{let u=o[c];if(!u)return null;
-let l=u.sent===e,f=t.laneName(l?u.to:u.from);return a("li",{children:[l?"Sends":u.received===e?"Receives":"Loses"," ",a("code",{children:E(u.label)}),f!==void 0&&
-` ${l?"to":"from"} ${f}`," (",s(u),")",u.value!==void 0&&a("ul",{class:"tree",children:a(W,{name:u.channel??"",value:u.value})})]})};return a("ul",{class:"traff\
-ic",children:a(O,{count:o.length,item:i})})}function De({run:t}){let{sources:e,outcome:n}=t,{details:r=[],explanation:s=[]}=n,o=t.cycleText(),i=e.span(s.findLast(({span:f})=>f!==void 0)?.span),c=n.span===
+"never arrives: a later message to the same recipient got through, but this one did not":"never arrives: the network lost it, or had no room for it",o=t.messagesAt(
+e),i=c=>{let u=o[c];if(!u)return null;let l=u.sent===e,f=t.laneName(l?u.to:u.from);return a("li",{children:[l?"Sends":u.received===e?"Receives":"Loses"," ",a("c\
+ode",{children:E(u.label)}),f!==void 0&&` ${l?"to":"from"} ${f}`," (",s(u),")",u.value!==void 0&&a("ul",{class:"tree",children:a(W,{name:u.channel??"",value:u.value})})]})};
+return a("ul",{class:"traffic",children:a(O,{count:o.length,item:i})})}function De({run:t}){let{sources:e,outcome:n}=t,{details:r=[],explanation:s=[]}=n,o=t.cycleText(),i=e.span(s.findLast(({span:f})=>f!==void 0)?.span),c=n.span===
 t.step(t.finalStep).span?i:e.span(n.span)??i;if(r.length+s.length===0&&!o&&!c)return null;let u=i?[{span:i,kind:"culprit"}]:[],l=c?.[1]??0;for(;c&&/^\s*\\\*|==\s*$/.
 test(e.lines(c[0])[l-2]??"");)l-=1;return a("div",{class:t.hasFailed?"explanation failed":"explanation",children:a(J,{heading:"h2",title:t.hasFailed?"What went \
 wrong":"Details",children:[a("p",{children:a("b",{children:n.summary})}),o&&a("p",{children:o}),c&&a(Oe,{sources:e,source:c[0],ranges:[[l,c[3]]],markers:u}),s.length>

@@ -35,7 +35,7 @@ describe('a safety violation in raftkv', () => {
         assert.equal(await text(badge), 'TRUE');
         assert.ok((await badge.boundingBox()).y < page.viewportSize().height);
         assert.match(await text(rows().last()), /receives vote from Server\(\d\)/);
-        assert.match(await text(section('Messages')), /dropped: the mapping macro did not add it/);
+        assert.match(await text(section('Messages')), /never arrives: the network lost it/);
 
         const labels = page.locator('.lanes .label');
         const boxes = await labels.evaluateAll((all) => all.map((label) => label.getBoundingClientRect().toJSON()));

@@ -31,7 +31,7 @@ export function Legend({ run, palette }: { run: Run; palette: Palette }) {
                 arrow('pending', palette.text),
                 'still in transit',
             ],
-            [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost or dropped'],
+            [messages.some(({ lost }) => lost !== undefined), arrow('lost', palette.danger), 'lost, never arrives'],
             [faults.some(({ kind }) => kind === 'crash'), <Bolt x={20} y={12} colour={palette.danger} />, 'crash'],
             [faults.some(({ kind }) => kind !== 'crash'), band, 'partition or other fault'],
         ];

@@ -18,8 +18,8 @@ export function Traffic({ run, step, select }: { run: Run; step: number; select:
         if (lost === undefined) return 'still in transit';
         if (lost !== step) return link('lost', lost);
         return ['trace', 'simulation'].includes(run.document.origin)
-            ? 'lost: a later message has arrived instead'
-            : 'dropped: the mapping macro did not add it, as on a full or lossy link';
+            ? 'never arrives: a later message to the same recipient got through, but this one did not'
+            : 'never arrives: the network lost it, or had no room for it';
     };
     const messages = run.messagesAt(step);
     const entry = (position: number) => {
