@@ -29,11 +29,15 @@ describe('a safety violation in raftkv', () => {
         await screenshot('raftkv');
     });
 
-    test('keeps the source in view, and names the message of each step', async () => {
+    test('opens the source at the deepest branch, and names the message of each step', async () => {
         const page = await open(file);
         const badge = section('Source').locator('.code', { hasText: 'while (role # Halted)' }).locator('.note');
         assert.equal(await text(badge), 'TRUE');
-        assert.ok((await badge.boundingBox()).y < page.viewportSize().height);
+        const line = await section('Source').locator('.taken', { hasText: 'Lead();' }).boundingBox();
+        const pane = await page.locator('.source').boundingBox();
+        assert.ok(
+            pane.y <= line.y && line.y + line.height <= Math.min(pane.y + pane.height, page.viewportSize().height),
+        );
         assert.match(await text(rows().last()), /receives vote from Server\(\d\)/);
         assert.match(await text(section('Messages')), /never arrives: the network lost it/);
 

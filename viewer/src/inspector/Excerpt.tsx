@@ -15,6 +15,8 @@ export interface Marker {
      */
     kind: 'taken' | 'entered' | 'tested' | 'culprit';
     note?: Note;
+    /** `true` for the marker at which the source pane opens. */
+    isFocus?: boolean;
 }
 
 /** A badge at the end of a line. `title` is its full text. */
@@ -68,6 +70,7 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
             ['culprit', 'taken', 'entered'].find((name) => covering.some((marker) => marker.kind === name)) ?? '';
         const own = markers.flatMap(({ span, note }) => (span[0] === source && note?.line === line ? [note] : []));
         const notes = new Map(own.map((note) => [note.title ?? note.text, note.text]));
+        const hasFocus = covering.some(({ span, isFocus }) => isFocus && span[1] === line);
         const skipped = line - (numbers[position - 1] ?? line - 1) - 1;
         return (
             <>
@@ -76,7 +79,7 @@ export function Excerpt({ sources, source, heading, ranges, markers }: Props) {
                         {unfold([line - skipped, line], `⋯ ${skipped} ${skipped === 1 ? 'line' : 'lines'}`)}
                     </div>
                 )}
-                <div class={`code ${kind}`}>
+                <div class={`code ${kind}${hasFocus ? ' focus' : ''}`}>
                     <span class="number">{line}</span>
                     <code>
                         {highlight(unindented(line))}

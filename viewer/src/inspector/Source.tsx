@@ -15,7 +15,7 @@ interface Part {
     source: number;
     heading?: string;
     ranges: Range[];
-    hasCulprit?: boolean;
+    hasFocus?: boolean;
 }
 
 export function Source({ sources, step }: { sources: Sources; step: Step }) {
@@ -31,21 +31,23 @@ export function Source({ sources, step }: { sources: Sources; step: Step }) {
             )
         );
     };
-    const failing = parts.flatMap(({ hasCulprit }, position) => (hasCulprit ? [position] : []));
+    const focused = parts.flatMap(({ hasFocus }, position) => (hasFocus ? [position] : []));
     const list = useRef<HTMLUListElement>(null);
     useLayoutEffect(() => {
-        // A long excerpt opens at the statement that failed, or else at the first branch that was taken.
         const element = list.current;
-        const line = element?.querySelector('.culprit') ?? element?.querySelector('.taken');
         if (!element) return;
         element.scrollTop = 0;
+        const line = element.querySelector('.focus');
         const { top, bottom, height } = element.getBoundingClientRect();
         const target = line?.getBoundingClientRect();
-        if (target && target.bottom > bottom) element.scrollTop = target.top - top - height / 2;
+        if (!target || target.bottom <= bottom) return;
+        // The excerpt's heading stays in view if there is room for both.
+        const heading = line?.closest('.excerpt')?.getBoundingClientRect().top ?? -Infinity;
+        element.scrollTop = (target.bottom - heading <= height ? heading : target.top - height / 2) - top;
     }, [step]);
     return (
         <ul class="source" ref={list}>
-            <Limited count={parts.length} item={excerpt} batch={8} pinned={failing} />
+            <Limited count={parts.length} item={excerpt} batch={8} pinned={focused} />
         </ul>
     );
 }
@@ -66,7 +68,38 @@ function markersOf(sources: Sources, step: Step): Marker[] {
     const culprit = sources.span(step.span);
     const text = step.kind === 'failed' ? 'failed here' : 'blocked here';
     if (culprit) markers.push({ span: culprit, kind: 'culprit', note: { line: culprit[1], text } });
+    const arms = markers.filter(
+        ({ span, kind }, position) =>
+            kind !== 'tested' &&
+            !branches[position]?.branch.text.startsWith('with ') &&
+            !isMapping(sources.definition(span) ?? {}),
+    );
+    const focus = culprit ? markers.at(-1) : (deepest(sources, arms) ?? markers.find(({ kind }) => kind === 'taken'));
+    if (focus) focus.isFocus = true;
     return markers;
+}
+
+/**
+ * Returns the first of the most deeply nested `arms`, which are in execution order. An arm of a macro or an operator
+ * is nested in the latest arm that mentions its name. If there is none, it is as deep as the arm before it.
+ */
+function deepest(sources: Sources, arms: Marker[]): Marker | undefined {
+    const earlier: { arm: Marker; words: Set<string>; depth: number }[] = [];
+    for (const arm of arms) {
+        const [source, first, , last] = arm.span;
+        const name = sources.definition(arm.span)?.heading.split(/\s+/).at(-1) ?? '';
+        const parent = earlier.findLast((other) => contains(other.arm.span, arm.span) || other.words.has(name));
+        const words = new Set(
+            sources
+                .lines(source)
+                .slice(first - 1, last)
+                .join(' ')
+                .match(/\w+/g),
+        );
+        earlier.push({ arm, words, depth: parent ? parent.depth + 1 : (earlier.at(-1)?.depth ?? 0) });
+    }
+    const most = Math.max(...earlier.map(({ depth }) => depth));
+    return earlier.find(({ depth }) => depth === most)?.arm;
 }
 
 /** Puts the value of a condition beside the condition, and the number of an arm beside the `either` or `or`. */
@@ -97,13 +130,13 @@ function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): P
         });
     }
     for (const marker of markers) {
-        const { span, kind, note } = marker;
+        const { span, note, isFocus } = marker;
         const isInBody = contains(body, span);
         const definition = isInBody ? undefined : sources.definition(span);
         const key = isInBody ? 'body' : `${span[0]} ${definition?.line ?? span[1]}`;
         const part: Part = parts.get(key) ?? { source: span[0], heading: definition?.heading, ranges: [] };
         parts.set(key, part);
-        part.hasCulprit ||= kind === 'culprit';
+        part.hasFocus ||= isFocus;
         part.ranges.push(rangeOf(sources, marker));
         if (note) part.ranges.push([note.line, note.line]);
         if (definition && !isMapping(part)) {
@@ -114,7 +147,7 @@ function partsOf(sources: Sources, body: Span | undefined, markers: Marker[]): P
     return [...parts.values()].sort((a, b) => Number(isMapping(a)) - Number(isMapping(b)));
 }
 
-function isMapping({ heading }: Part): boolean {
+function isMapping({ heading }: { heading?: string }): boolean {
     return heading?.startsWith('mapping') ?? false;
 }
 
