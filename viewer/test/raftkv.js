@@ -5,7 +5,7 @@ import { before, describe, test } from 'node:test';
 
 import { exported } from './support/browser.js';
 import { command, open, rows, screenshot, section, selectedStep, text } from './support/harness.js';
-import { documentOf, forgottenVote } from './support/models.js';
+import { documentOf, forgottenVote, withDocument } from './support/models.js';
 
 describe('a safety violation in raftkv', () => {
     let file, run, crash;
@@ -24,9 +24,18 @@ describe('a safety violation in raftkv', () => {
         for (const [name, value] of run.outcome.explanation.flatMap(({ bindings }) => bindings ?? [])) {
             if (typeof value === 'number') assert.ok((await text(verdict)).includes(`${name} = ${value}`), name);
         }
-        assert.equal(await verdict.locator('.conjuncts > li').count(), run.outcome.explanation.length);
         assert.match(await text(verdict), /role\[a\] = "leader" role\[b\] = "leader" term\[a\] = 1 term\[b\] = 1/);
+        assert.ok((await verdict.boundingBox()).height < page.viewportSize().height / 4);
         await screenshot('raftkv');
+        await verdict.getByRole('button', { name: 'Show how the invariant leads to this' }).click();
+        assert.equal(await verdict.locator('.conjuncts > li').count(), run.outcome.explanation.length);
+    });
+
+    test('keeps the header low if the summary is long', async () => {
+        const summary = 'the reply is wrong; '.repeat(100);
+        const page = await open(withDocument(file, { ...run, outcome: { ...run.outcome, summary } }));
+        assert.ok((await page.locator('header').boundingBox()).height < 100);
+        assert.ok((await section('What went wrong').textContent()).includes(summary));
     });
 
     test('opens the source at the deepest branch, and names the message of each step', async () => {

@@ -18,7 +18,7 @@ export function Header({
     return (
         <header class={run.hasFailed ? 'failed' : kind}>
             <div class="verdict">
-                <h1>
+                <h1 title={summary}>
                     <span class="title">{title}:</span> {summary}
                 </h1>
                 {run.hasFailed && run.steps.length > 0 && (
