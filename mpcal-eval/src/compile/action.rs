@@ -248,11 +248,16 @@ impl<'s> Compiler<'s> {
                 disjunction(location, mode.goal, flags, parts)
             }
             Builtin::If | Builtin::Implies => match self.value(operand(0)) {
-                Code::Constant(ValueId::TRUE) => self.action(operand(1), nested),
+                // Another use of the same text may have a variable condition, and report the arm that this one takes.
+                Code::Constant(ValueId::TRUE) => {
+                    let then = self.action(operand(1), nested);
+                    self.probe_branch(&operands[1], then, mode.goal, &mut Vec::new())
+                }
                 condition => {
                     let otherwise = operands.get(2).map_or(Action::Test(always()), |e| self.action(t.with(e), nested));
                     if matches!(condition, Code::Constant(ValueId::FALSE)) {
-                        return otherwise;
+                        let Some(term) = operands.get(2) else { return otherwise };
+                        return self.probe_branch(term, otherwise, mode.goal, &mut Vec::new());
                     }
                     let (mut arms, mut probes) = (Vec::new(), Vec::new());
                     let then = self.action(operand(1), nested);

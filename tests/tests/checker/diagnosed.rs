@@ -206,6 +206,18 @@ Inv == (x = 3 => Shared) /\ Shared",
 }
 
 #[test]
+fn an_arm_counts_as_taken_under_a_constant_condition() {
+    let module = Module::new(
+        r"VARIABLE x
+Init == x = 0
+Up(c) == IF c THEN x' = 1 ELSE x' = 2
+Down(c) == IF c THEN x' = 3 ELSE x' = 4
+Next == Up(TRUE) \/ Up(x > 5) \/ Down(FALSE) \/ Down(x < 5)",
+    );
+    assert_eq!(module.findings("INIT Init NEXT Next", ""), [""; 0]);
+}
+
+#[test]
 fn symmetry_hides_no_branch_and_no_antecedent() {
     let module = Module::new(
         r#"CONSTANT P
