@@ -241,6 +241,8 @@ impl<'s> Compiler<'s> {
                     // The steps of named actions are counted. A probe inside the memo table runs only after a miss.
                     if self.named_count == named_count {
                         action = self.probe_branch(part, action, mode.goal, &mut probes);
+                    } else {
+                        self.exempt_branch(part);
                     }
                     parts.push(self.memoized_action(t.with(part), action, mode));
                 }

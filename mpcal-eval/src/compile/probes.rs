@@ -128,6 +128,14 @@ impl<'s> Compiler<'s> {
         probed(action, flag)
     }
 
+    /// Keeps the alternative `term` from being reported. The caller compiles it without a probe, so the probe of
+    /// another copy would miss the steps of this one.
+    pub(super) fn exempt_branch(&mut self, term: &Term) {
+        if self.machine.run.options.has_probes {
+            self.probes.add(ProbeKind::Branch, term.location).set();
+        }
+    }
+
     /// Has each alternative reported if it is never taken although one of the others is, and returns their flags. With
     /// `is_reached`, the others do not matter. `otherwise` is the alternative after `ELSE` or `OTHER`.
     pub(super) fn report_branches(

@@ -218,6 +218,19 @@ Next == Up(TRUE) \/ Up(x > 5) \/ Down(FALSE) \/ Down(x < 5)",
 }
 
 #[test]
+fn a_named_action_is_not_reported_for_a_guarded_second_use() {
+    let module = Module::new(
+        r"VARIABLE x
+Init == x = 0
+Up == x = 0 /\ x' = 1
+Down == x = 1 /\ x' = 0
+Step == Up \/ Down
+Next == Step \/ (x = 1 /\ Step)",
+    );
+    assert_eq!(module.findings("INIT Init NEXT Next", ""), [""; 0]);
+}
+
+#[test]
 fn symmetry_hides_no_branch_and_no_antecedent() {
     let module = Module::new(
         r#"CONSTANT P
