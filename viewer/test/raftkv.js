@@ -5,7 +5,7 @@ import { before, describe, test } from 'node:test';
 
 import { exported } from './support/browser.js';
 import { command, open, rows, screenshot, section, selectedStep, text } from './support/harness.js';
-import { documentOf, forgottenVote } from './support/models.js';
+import { documentOf, forgottenVote, withDocument } from './support/models.js';
 
 describe('a safety violation in raftkv', () => {
     let file, run, crash;
@@ -24,18 +24,31 @@ describe('a safety violation in raftkv', () => {
         for (const [name, value] of run.outcome.explanation.flatMap(({ bindings }) => bindings ?? [])) {
             if (typeof value === 'number') assert.ok((await text(verdict)).includes(`${name} = ${value}`), name);
         }
-        assert.equal(await verdict.locator('.conjuncts > li').count(), run.outcome.explanation.length);
         assert.match(await text(verdict), /role\[a\] = "leader" role\[b\] = "leader" term\[a\] = 1 term\[b\] = 1/);
+        assert.ok((await verdict.boundingBox()).height < page.viewportSize().height / 4);
         await screenshot('raftkv');
+        await verdict.getByRole('button', { name: 'Show how the invariant leads to this' }).click();
+        assert.equal(await verdict.locator('.conjuncts > li').count(), run.outcome.explanation.length);
     });
 
-    test('keeps the source in view, and names the message of each step', async () => {
+    test('keeps the header low if the summary is long', async () => {
+        const summary = 'the reply is wrong; '.repeat(100);
+        const page = await open(withDocument(file, { ...run, outcome: { ...run.outcome, summary } }));
+        assert.ok((await page.locator('header').boundingBox()).height < 100);
+        assert.ok((await section('What went wrong').textContent()).includes(summary));
+    });
+
+    test('opens the source at the deepest branch, and names the message of each step', async () => {
         const page = await open(file);
         const badge = section('Source').locator('.code', { hasText: 'while (role # Halted)' }).locator('.note');
         assert.equal(await text(badge), 'TRUE');
-        assert.ok((await badge.boundingBox()).y < page.viewportSize().height);
+        const line = await section('Source').locator('.taken', { hasText: 'Lead();' }).boundingBox();
+        const pane = await page.locator('.source').boundingBox();
+        assert.ok(
+            pane.y <= line.y && line.y + line.height <= Math.min(pane.y + pane.height, page.viewportSize().height),
+        );
         assert.match(await text(rows().last()), /receives vote from Server\(\d\)/);
-        assert.match(await text(section('Messages')), /dropped: the mapping macro did not add it/);
+        assert.match(await text(section('Messages')), /never arrives: the network lost it/);
 
         const labels = page.locator('.lanes .label');
         const boxes = await labels.evaluateAll((all) => all.map((label) => label.getBoundingClientRect().toJSON()));

@@ -241,6 +241,8 @@ impl<'s> Compiler<'s> {
                     // The steps of named actions are counted. A probe inside the memo table runs only after a miss.
                     if self.named_count == named_count {
                         action = self.probe_branch(part, action, mode.goal, &mut probes);
+                    } else {
+                        self.exempt_branch(part);
                     }
                     parts.push(self.memoized_action(t.with(part), action, mode));
                 }
@@ -248,11 +250,16 @@ impl<'s> Compiler<'s> {
                 disjunction(location, mode.goal, flags, parts)
             }
             Builtin::If | Builtin::Implies => match self.value(operand(0)) {
-                Code::Constant(ValueId::TRUE) => self.action(operand(1), nested),
+                // Another use of the same text may have a variable condition, and report the arm that this one takes.
+                Code::Constant(ValueId::TRUE) => {
+                    let then = self.action(operand(1), nested);
+                    self.probe_branch(&operands[1], then, mode.goal, &mut Vec::new())
+                }
                 condition => {
                     let otherwise = operands.get(2).map_or(Action::Test(always()), |e| self.action(t.with(e), nested));
                     if matches!(condition, Code::Constant(ValueId::FALSE)) {
-                        return otherwise;
+                        let Some(term) = operands.get(2) else { return otherwise };
+                        return self.probe_branch(term, otherwise, mode.goal, &mut Vec::new());
                     }
                     let (mut arms, mut probes) = (Vec::new(), Vec::new());
                     let then = self.action(operand(1), nested);

@@ -206,6 +206,31 @@ Inv == (x = 3 => Shared) /\ Shared",
 }
 
 #[test]
+fn an_arm_counts_as_taken_under_a_constant_condition() {
+    let module = Module::new(
+        r"VARIABLE x
+Init == x = 0
+Up(c) == IF c THEN x' = 1 ELSE x' = 2
+Down(c) == IF c THEN x' = 3 ELSE x' = 4
+Next == Up(TRUE) \/ Up(x > 5) \/ Down(FALSE) \/ Down(x < 5)",
+    );
+    assert_eq!(module.findings("INIT Init NEXT Next", ""), [""; 0]);
+}
+
+#[test]
+fn a_named_action_is_not_reported_for_a_guarded_second_use() {
+    let module = Module::new(
+        r"VARIABLE x
+Init == x = 0
+Up == x = 0 /\ x' = 1
+Down == x = 1 /\ x' = 0
+Step == Up \/ Down
+Next == Step \/ (x = 1 /\ Step)",
+    );
+    assert_eq!(module.findings("INIT Init NEXT Next", ""), [""; 0]);
+}
+
+#[test]
 fn symmetry_hides_no_branch_and_no_antecedent() {
     let module = Module::new(
         r#"CONSTANT P
