@@ -551,7 +551,9 @@ impl<'r> EvalContext<'r> {
         }
         let target = self.target(parameter);
         let Some(mapping) = target.mapping else {
-            self.matcher.iter_mut().for_each(|matcher| matcher.note_write(span, target.variable, &indices));
+            if let Some(matcher) = &mut self.matcher {
+                matcher.note_write(&self.program.model, span, target.variable, &indices)?;
+            }
             return Ok(self.assign(span, target.variable, &indices, value)?);
         };
         if self.match_mapped_access(span, &target, &indices, Some(&value))?.is_some() && self.is_global(&target) {

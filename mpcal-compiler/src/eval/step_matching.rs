@@ -22,7 +22,7 @@ use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors, Transition};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Argument, MappingMacroId, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, MappingMacroId, Model, Variable, VariableId, VariableKind};
 
 /// A variable, and the indices that select a part of it.
 pub(super) type Location = (VariableId, Vec<Value>);
@@ -194,11 +194,35 @@ impl<'r> StepMatcher<'r> {
         self.is_explaining
     }
 
-    /// Records that the statement `at` writes an unmapped variable.
-    pub(super) fn note_write(&mut self, at: Span, variable: VariableId, indices: &[Value]) {
+    /// Records that the statement `at` writes `variable[indices]` without a mapping macro. Rejects the current path if the
+    /// logged step wrote only other elements.
+    pub(super) fn note_write(
+        &mut self,
+        model: &Model,
+        at: Span,
+        variable: VariableId,
+        indices: &[Value],
+    ) -> Result<(), PathStop> {
+        let is_logged = |used: &ResolvedAccess<'_>| used.access.is_write && used.overlaps(variable, indices);
+        if self.variables.contains(&variable) && !self.plain.iter().any(is_logged) {
+            return Err(self.reject(Some(at), || {
+                let subscripts: String = indices.iter().map(|index| format!("[{index}]")).collect();
+                format!(
+                    "the model writes {}{subscripts}, but no write of it was recorded",
+                    model.variable(variable).name
+                )
+            }));
+        }
         if self.is_explaining || self.is_isolated() {
             self.path.written.push(((variable, indices.to_vec()), at));
         }
+        Ok(())
+    }
+
+    /// Returns `true` if a mapping macro of the logged step may assign `variable`, at any point of the step.
+    fn is_exposed_to_macro(&self, model: &Model, variable: VariableId) -> bool {
+        let receives = |id: MappingMacroId| model.mapping_macros[id.index()].refs.contains(&variable);
+        self.mapped.iter().any(|used| used.variable == variable || used.mapping.is_some_and(receives))
     }
 
     /// Makes the final comparison of an execution path with the logged step, once the path has reached its end.
@@ -233,8 +257,7 @@ impl<'r> StepMatcher<'r> {
                 _ => continue,
             };
             let found = whole.and_then(|whole| part(whole, indices));
-            // A macro may have changed the variable at any point of the step.
-            if found != Ok(recorded) && (self.mapped.is_empty() || !model.is_assigned_by_macro(*variable)) {
+            if found != Ok(recorded) && !self.is_exposed_to_macro(model, *variable) {
                 let write = self.path.written.iter().rfind(|((own, path), _)| used.overlaps(*own, path));
                 wrong = Some((*access, found, write.filter(|_| access.is_write).map(|(_, at)| *at)));
                 break;
@@ -246,7 +269,7 @@ impl<'r> StepMatcher<'r> {
         let is_changed = |variable: &&VariableId| {
             !self.writes(**variable)
                 && before(**variable) != after.variable(**variable)
-                && !model.is_assigned_by_macro(**variable)
+                && !self.is_exposed_to_macro(model, **variable)
         };
         if let Some(name) = self.variables.iter().find(is_changed).map(|variable| model.variable(*variable).name) {
             return Err(self.reject(label(), || format!("the model changes {name}, but no write of it was recorded")));
@@ -530,7 +553,8 @@ impl<'r> EvalContext<'r> {
             return Ok(Err(self.unknown(variable)));
         }
         // The end of the path would reveal a wrong value too, but by then its consequences may have been blamed.
-        let is_initial = !written.any(|own| own.0 == variable) && !self.program.model.is_assigned_by_macro(variable);
+        let is_initial =
+            !written.any(|own| own.0 == variable) && !matcher.is_exposed_to_macro(&self.program.model, variable);
         let logged = matcher
             .plain_accesses()
             .find(|(used, logged)| (used.variable, &used.indices) == (variable, &location.1) && logged.is_some());
