@@ -3,6 +3,8 @@
 //! A *lane* is a sequence of events that stay in order: the steps of one process, or the merges of one CRDT replica.
 //! The lanes of processes come first, and have the indices of those processes in the model.
 
+use std::collections::BTreeSet;
+
 /// A step or a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Event {
@@ -38,24 +40,83 @@ pub(super) struct Dependency {
 /// `times` holds the timestamps of each lane's events.
 pub(super) fn ranks(times: &[Vec<i64>], mut dependencies: Vec<Dependency>) -> Vec<Vec<usize>> {
     dependencies.sort_unstable();
-    let mut ranks: Vec<Vec<usize>> = times.iter().map(|lane| Vec::with_capacity(lane.len())).collect();
-    // For each lane, the index of the first dependency of an event that has no rank yet.
-    let mut starts: Vec<_> =
-        (0..times.len()).map(|lane| dependencies.partition_point(|own| own.event.lane() < lane)).collect();
+    let mut by_cause = dependencies.clone();
+    by_cause.sort_unstable_by_key(|own| own.after);
+    let lanes = (0..times.len()).map(|lane| Lane {
+        ranks: Vec::with_capacity(times[lane].len()),
+        dependencies: &dependencies[dependencies.partition_point(|own| own.event.lane() < lane)..],
+        dependents: &by_cause[by_cause.partition_point(|own| own.after.lane() < lane)..],
+        unmet: [0; 2],
+    });
+    let mut sort = Sort { times, lanes: lanes.collect(), heads: BTreeSet::new() };
+    (0..times.len()).for_each(|lane| sort.admit_head(lane));
     for rank in 0.. {
-        let pending = |lane: usize| {
-            let head = Event::new(lane, ranks[lane].len());
-            dependencies[starts[lane]..].iter().take_while(move |own| own.event == head)
-        };
-        let key = |lane: usize| {
-            let unmet = pending(lane).filter(|own| ranks[own.after.lane()].len() <= own.after.index());
-            Some((unmet.map(|own| !own.is_preference).max(), *times[lane].get(ranks[lane].len())?, lane))
-        };
-        let Some((.., lane)) = (0..times.len()).filter_map(key).min() else { break };
-        starts[lane] += pending(lane).count();
-        ranks[lane].push(rank);
+        let Some((.., lane)) = sort.heads.pop_first() else { break };
+        sort.assign(lane, rank);
     }
-    ranks
+    sort.lanes.into_iter().map(|lane| lane.ranks).collect()
+}
+
+/// The state of the topological sort. The *head* of a lane is its first event without a rank.
+struct Sort<'s> {
+    times: &'s [Vec<i64>],
+    lanes: Vec<Lane<'s>>,
+    /// The [key](Self::key) of each head.
+    heads: BTreeSet<([bool; 2], i64, usize)>,
+}
+
+struct Lane<'s> {
+    ranks: Vec<usize>,
+    /// The dependencies of the events after the head, followed by those of other lanes.
+    dependencies: &'s [Dependency],
+    /// The dependencies on the head and on later events, followed by those on other lanes.
+    dependents: &'s [Dependency],
+    /// The numbers of necessary and of preferred dependencies that the head still waits for.
+    unmet: [usize; 2],
+}
+
+/// Removes the leading dependencies that satisfy `test` from `list`, and returns them.
+fn take_while<'s>(list: &mut &'s [Dependency], test: impl Fn(&Dependency) -> bool) -> &'s [Dependency] {
+    let taken;
+    (taken, *list) = list.split_at(list.iter().take_while(|own| test(own)).count());
+    taken
+}
+
+impl Sort<'_> {
+    fn head(&self, lane: usize) -> Event {
+        Event::new(lane, self.lanes[lane].ranks.len())
+    }
+
+    /// Returns the sort key of the head of `lane`, unless the lane has ended.
+    fn key(&self, lane: usize) -> Option<([bool; 2], i64, usize)> {
+        let [necessary, preferred] = self.lanes[lane].unmet;
+        Some(([necessary > 0, necessary + preferred > 0], *self.times[lane].get(self.head(lane).index())?, lane))
+    }
+
+    /// Counts the unmet dependencies of a new head, and adds it to `heads`.
+    fn admit_head(&mut self, lane: usize) {
+        let (head, mut unmet) = (self.head(lane), [0; 2]);
+        for own in take_while(&mut self.lanes[lane].dependencies, |own| own.event == head) {
+            unmet[usize::from(own.is_preference)] += usize::from(self.head(own.after.lane()) <= own.after);
+        }
+        self.lanes[lane].unmet = unmet;
+        self.heads.extend(self.key(lane));
+    }
+
+    /// Gives `rank` to the head of `lane`, which has been removed from `heads`.
+    fn assign(&mut self, lane: usize, rank: usize) {
+        let event = self.head(lane);
+        for own in take_while(&mut self.lanes[lane].dependents, |own| own.after == event) {
+            let other = own.event.lane();
+            if let Some(key) = self.key(other).filter(|_| other != lane && self.head(other) == own.event) {
+                self.heads.remove(&key);
+                self.lanes[other].unmet[usize::from(own.is_preference)] -= 1;
+                self.heads.extend(self.key(other));
+            }
+        }
+        self.lanes[lane].ranks.push(rank);
+        self.admit_head(lane);
+    }
 }
 
 #[cfg(test)]
@@ -77,5 +138,13 @@ mod tests {
     fn a_cycle_is_broken_at_a_preference() {
         let cycle = vec![dependency((0, 0), (1, 0), false), dependency((1, 0), (0, 0), true)];
         assert_eq!(ranks(&[vec![1], vec![2]], cycle), [[1], [0]]);
+    }
+
+    /// A sort that scans the dependencies of each head for each rank would take hours.
+    #[test]
+    fn an_event_can_wait_for_many_others() {
+        const COUNT: usize = 200_000;
+        let waits = (0..COUNT).map(|at| dependency((0, 0), (1, at), false)).collect();
+        assert_eq!(ranks(&[vec![0], vec![1; COUNT]], waits)[0], [COUNT]);
     }
 }
