@@ -278,7 +278,8 @@ impl MergeReplay {
             (!states.is_empty()).then_some(((n, pattern), states))
         };
         let (merger, states) = match self.mergers.get(&replica) {
-            Some(merger) => attempt(*merger),
+            // A pattern can succeed by coincidence, such as a position that equals the index of the receiver.
+            Some(&(n, known)) => (0..PATTERNS.len()).find_map(|offset| attempt((n, (known + offset) % PATTERNS.len()))),
             None => {
                 let unrecorded = || (0..logs.steps.len()).filter(|n| logs.steps[*n].is_none());
                 (0..PATTERNS.len()).flat_map(|pattern| unrecorded().map(move |n| (n, pattern))).find_map(attempt)
