@@ -11,8 +11,8 @@ mod progress;
 mod shiviz;
 mod tla;
 
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
@@ -277,22 +277,46 @@ fn read(paths: &[PathBuf], format: MessageFormat) -> Result<Recording, Exit> {
             files.push(path.clone());
         }
     }
-    let contents = files.iter().map(|path| {
-        let mut bytes = fs::read(path).map_err(|e| failed(path, &e))?;
-        // Tools on Windows start a JSON file with a byte order mark.
-        if bytes.starts_with("\u{feff}".as_bytes()) {
-            bytes.drain(..'\u{feff}'.len_utf8());
+    let (mut histories, mut unreadable) = (Vec::new(), None);
+    let logs = files.iter().filter_map(|path| {
+        match open(path) {
+            Ok(Input::Log(reader)) => return Some((path.display(), reader)),
+            Ok(Input::History(bytes)) => histories.push((path.display().to_string(), bytes)),
+            Err(error) => _ = unreadable.get_or_insert((path, error)),
         }
-        Ok((path.display().to_string(), bytes))
+        None
     });
-    let contents = contents.collect::<Result<Vec<_>, Exit>>()?;
-    let (lines, logs): (Vec<_>, Vec<_>) =
-        contents.into_iter().partition(|(_, bytes)| bytes.trim_ascii_start().starts_with(b"{"));
-    let recording = Recording::read(&logs).and_then(|mut recording| {
-        recording.processes.extend(lines::read(&lines)?);
+    let recording = Recording::from_readers(logs);
+    if let Some((path, error)) = unreadable {
+        return Err(failed(path, &error));
+    }
+    let recording = recording.and_then(|mut recording| {
+        recording.processes.extend(lines::read(&histories)?);
         Ok(recording)
     });
     recording.map_err(|message| report::error(format, None, &message, None))
+}
+
+/// An input file of `trace`.
+enum Input {
+    /// A step log, or a file that will be rejected as one.
+    Log(Box<dyn Read>),
+    History(Vec<u8>),
+}
+
+/// Opens `path`, which may be a pipe. A step log can be large, so it is not read into memory.
+fn open(path: &Path) -> io::Result<Input> {
+    let (mut file, mut bytes) = (BufReader::with_capacity(1 << 16, File::open(path)?), Vec::new());
+    if file.fill_buf()?.starts_with(b"mpcal") {
+        return Ok(Input::Log(Box::new(file)));
+    }
+    file.read_to_end(&mut bytes)?;
+    // Tools on Windows start a JSON file with a byte order mark.
+    if bytes.starts_with("\u{feff}".as_bytes()) {
+        bytes.drain(..'\u{feff}'.len_utf8());
+    }
+    let is_history = bytes.trim_ascii_start().starts_with(b"{");
+    Ok(if is_history { Input::History(bytes) } else { Input::Log(Box::new(io::Cursor::new(bytes))) })
 }
 
 /// Returns the human-readable form of a trace validation verdict.

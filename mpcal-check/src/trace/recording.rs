@@ -137,19 +137,25 @@ impl Recording {
     /// # Errors
     /// Fails if a file is not a step log, has another format version, or is corrupt.
     pub fn read(files: &[(String, Vec<u8>)]) -> Result<Self, String> {
+        Self::from_readers(files.iter().map(|(name, bytes)| (name, &bytes[..])))
+    }
+
+    /// Parses step logs like [`read`](Self::read), but streams each file.
+    ///
+    /// # Errors
+    /// Fails like `read`, and if a file cannot be read.
+    pub fn from_readers(files: impl Iterator<Item = (impl Display, impl Read)>) -> Result<Self, String> {
         let (mut incarnations, mut refusals) = (Vec::new(), Vec::new());
-        for (name, bytes) in files {
-            let file = read(bytes).map_err(|reason| format!("{name}: {reason}"))?;
+        for (name, reader) in files {
+            let file = read(reader).map_err(|reason| format!("{name}: {reason}"))?;
             incarnations.extend(file.processes);
             refusals.extend(file.refusals);
         }
         incarnations.sort_by_key(|incarnation| incarnation.steps.first().map(|step| step.time));
-        let mut processes: Vec<ProcessLog> = Vec::new();
+        let (mut processes, mut indices) = (Vec::<ProcessLog>::new(), HashMap::new());
         for mut incarnation in incarnations {
-            match processes
-                .iter_mut()
-                .find(|existing| existing.archetype == incarnation.archetype && existing.id == incarnation.id)
-            {
+            let at = *indices.entry((incarnation.archetype.clone(), incarnation.id.clone())).or_insert(processes.len());
+            match processes.get_mut(at) {
                 Some(existing) => {
                     incarnation.steps.iter_mut().take(1).for_each(|step| step.starts_again = true);
                     existing.steps.append(&mut incarnation.steps);
@@ -203,16 +209,18 @@ const DANGLING: &str = "corrupt step log: a frame refers to an undeclared id";
 
 /// Parses one step log. A process that restarted appears in the result several times, once for each period from a start
 /// to a crash or stop. Periods in which the process took no step are left out.
-fn read(bytes: &[u8]) -> Result<Recording, String> {
+fn read(mut file: impl Read) -> Result<Recording, String> {
+    const { assert!(HEAD.len() == HEAD_4.len()) };
+    let mut head = Vec::new();
+    file.by_ref().take(HEAD.len() as u64).read_to_end(&mut head).map_err(|e| e.to_string())?;
     // The process may have crashed before it wrote the whole header.
-    let bytes = if HEAD.starts_with(bytes) || HEAD_4.starts_with(bytes) { HEAD } else { bytes };
-    let is_other_version = bytes.starts_with(b"mpcal steps ");
-    let reason = if is_other_version {
-        "unsupported step log version: record the run again with this version of mpcal"
-    } else {
-        "not a step log"
-    };
-    let mut from = FrameDecoder::new(bytes.strip_prefix(HEAD).or_else(|| bytes.strip_prefix(HEAD_4)).ok_or(reason)?);
+    if !HEAD.starts_with(&head) && !HEAD_4.starts_with(&head) {
+        return Err(match head.starts_with(b"mpcal steps ") {
+            true => "unsupported step log version: record the run again with this version of mpcal".to_owned(),
+            false => "not a step log".to_owned(),
+        });
+    }
+    let (mut from, mut frame) = (FrameDecoder::new(file), Vec::new());
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
     let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
@@ -221,7 +229,7 @@ fn read(bytes: &[u8]) -> Result<Recording, String> {
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
     let corrupt = |e: &dyn Display| format!("corrupt step log: {e}");
-    while let Some(frame) = next_frame(&mut from).map_err(|e| corrupt(&e))? {
+    while next_frame(&mut from, &mut frame).map_err(|e| corrupt(&e))? {
         if let [CAUSES, list @ ..] = &frame[..] {
             read_causes(list).map_err(|e| corrupt(&e))?;
             causes = list.into();
@@ -315,19 +323,20 @@ fn read_causes(mut bytes: &[u8]) -> postcard::Result<Vec<Cause>> {
     Ok(causes)
 }
 
-/// Reads the next frame. Returns `None` at the end of the log, and for a final frame that a crash truncated.
-fn next_frame(from: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
+/// Reads the next frame into `frame`. Returns `false` at the end of the log, and for a final frame that a crash truncated.
+fn next_frame(from: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<bool> {
     let mut length = [0; 4];
     match from.read_exact(&mut length) {
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
+        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(false),
         read => read?,
     }
-    let (length, mut frame) = (u32::from_le_bytes(length) as usize, Vec::new());
+    let length = u32::from_le_bytes(length) as usize;
     if length > MAX_FRAME {
         return Err(io::Error::other(format!("a frame of {length} bytes exceeds the limit of {MAX_FRAME} bytes")));
     }
-    match from.take(length as u64).read_to_end(&mut frame) {
+    frame.clear();
+    match from.take(length as u64).read_to_end(frame) {
         Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
-        _ => Ok((frame.len() == length).then_some(frame)),
+        _ => Ok(frame.len() == length),
     }
 }
