@@ -50,11 +50,11 @@ const UNBOUNDED: &str = "1000000000";
 
 #[rustfmt::skip]
 const RUNS: &[Run] = &[
-    example("bracha", 40, ["--broadcasts #", "NumNodes = 4 NumBroadcasts = # Liars = {4} Values = {NEWS \"lies\", \"forged\"}", "--open wish"]),
+    example("bracha", 200, ["--broadcasts #", "NumNodes = 4 NumBroadcasts = # Liars = {4} Values = {NEWS \"lies\", \"forged\"}", "--open wish"]),
     example("counter", 1_000, ["--changes #", "NumNodes = 3 Changes = *", "--open wishes"]),
     example("dqueue", 5_000, ["--consumers 3 --items #", "NumConsumers = 3 NumItems = #", ""]),
     example("echo", 1, ["", "NumCallers = 3 Rounds = 1000", ""]),
-    example("loadbalancer", 20, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Wishes = * Faults = *", "--open wishes --open files"]),
+    example("loadbalancer", 100, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Wishes = * Faults = *", "--open wishes --open files"]),
     example("locksvc", 200, ["--quiet --work 0 --clients # --rounds 2", "NumClients = #", ""]),
     example("modular/consensus", 50, ["--clients 2 --rounds #", "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = *", "--open agreement --without Replica"]),
     example("modular/store", 50, ["--clients 2 --rounds #", "NumReplicas = 3 NumClients = 6 Rounds = # Places = 1 Commands = {} Crashes = *", "--open agreement --open clients --without Server"]),
@@ -66,8 +66,8 @@ const RUNS: &[Run] = &[
     example("raftkv", 200, ["--clients 2 --writes # --step-log LOGS", "", "--open requests --open replies --open origins --open changes --open marks"]),
     example("replicatedkv", 1_000, ["--users 2 --commands #", "NumReplicas = 3 Commands = *", "--open wishes"]),
     example("shcounter", 300, ["--counts #", "NumNodes = 3 Counts = *", "--open wishes"]),
-    example("shopcart", 300, ["--changes #", "NumNodes = 3 Items = {} Changes = * Crashes = *", "--open wishes"]),
-    example("simplex", 20, ["--entries #", "NumNodes = 4 NumSlots = SLOTS NumReaders = 4 Hasty = {} Silent = {} Liars = {4} Values = {ENTRIES \"lies\", \"forged\", \"\"}", "--open wish"]),
+    example("shopcart", 4_000, ["--changes #", "NumNodes = 3 Items = {} Changes = * Crashes = *", "--open wishes"]),
+    example("simplex", 20, ["--entries #", "NumNodes = 4 NumSlots = SLOTS NumReaders = 4 Hasty = {EACH} Silent = {} Liars = {4} Values = {ENTRIES \"lies\", \"forged\", \"\"}", "--open wish"]),
     example("transfers", 1_500, ["--payments # --kills 3", "NumBranches = 3 Opening = 100 Amounts = {1, 2, 3} Payments = * Crashes = *", ""]),
 ];
 
@@ -85,8 +85,9 @@ impl Run {
         let news: String = (1..=size).map(|n| format!("\"news {n}\", ")).collect();
         let entries = (1..=size).flat_map(|n| (1..=3).map(move |node| format!("\"news {n} of node {node}\", ")));
         let constants = self.constants.replace('#', &size.to_string()).replace('*', UNBOUNDED).replace("NEWS", &news);
-        let constants =
-            constants.replace("SLOTS", &(4 * size).to_string()).replace("ENTRIES", &entries.collect::<String>());
+        let slots: Vec<_> = (1..=4 * size).map(|slot| slot.to_string()).collect();
+        let constants = constants.replace("SLOTS", &slots.len().to_string()).replace("EACH", &slots.join(", "));
+        let constants = constants.replace("ENTRIES", &entries.collect::<String>());
         fs::read_to_string(self.directory().join("trace.cfg"))
             .unwrap_or_else(|_| format!("SPECIFICATION Spec CONSTANTS {constants} defaultInitValue = defaultInitValue"))
     }

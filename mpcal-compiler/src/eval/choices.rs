@@ -7,7 +7,8 @@ use mpcal_values::operators as rt;
 use mpcal_values::Value;
 
 use super::context::EvalContext;
-use super::direct::{Direct, Elements};
+use super::direct::{is_name, mentions, Direct, Elements};
+use super::inputs::Input;
 use super::section::PathStop;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
@@ -39,7 +40,7 @@ enum Options {
 impl<'r> EvalContext<'r> {
     /// Executes `with (bound \in set)`, which the steps in `rest` follow.
     pub(super) fn replay_pick(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<(), PathStop> {
-        let element = match self.forced_element(bound, rest)? {
+        let element = match self.forced_element(bound, rest)?.or_else(|| self.forced_function(bound, set, rest)) {
             Some(element) if self.contains(set, &element)? => element,
             Some(_) => return Err(PathStop::Blocked),
             None => self.choose_element(bound, set, rest)?,
@@ -61,6 +62,41 @@ impl<'r> EvalContext<'r> {
             Some(Solution::Only(element)) => Ok(Some(element)),
             Some(Solution::None) => Err(PathStop::Blocked),
         }
+    }
+
+    /// Returns the only element of a set of functions that is worth trying for `bound`, if `rest` just copies entries of
+    /// it into the result of the read. Its other entries make no difference.
+    fn forced_function(&self, bound: BoundId, set: &Expr, rest: &[Step]) -> Option<Value> {
+        let result = self.replay.as_ref().filter(|replay| replay.yields_once)?.read.as_ref()?;
+        let (ExprKind::FunctionSet(from, to), [Step::Yield(yielded)]) = (&set.kind, rest) else { return None };
+        let ExprKind::Function(bindings, body) = &yielded.kind else { return None };
+        let [Binding { names, tuple: false, set: domain }] = &bindings[..] else { return None };
+        if names.len() != 1 || mentions(domain, bound) || !only_copies(body, bound, names[0]) {
+            return None;
+        }
+        Direct::new(self).closest_function(from, to, result).ok()
+    }
+
+    /// Returns the position in `options` of the first element for which `rest` yields the result of the read, if that
+    /// can be told without making the assignments in `rest`.
+    fn first_yielding(&mut self, bound: BoundId, options: &[Value], rest: &'r [Step]) -> Option<usize> {
+        let result = self.replay.as_ref().filter(|replay| replay.yields_once)?.read.clone()?;
+        let (lets, rest) = rest.split_at(rest.iter().take_while(|step| matches!(step, Step::Let { .. })).count());
+        let [assignments @ .., Step::Yield(yielded)] = rest else { return None };
+        let is_assignment = |step: &Step| matches!(step, Step::Assign { .. } | Step::AssignMapped { .. });
+        if assignments.is_empty()
+            || !assignments.iter().all(is_assignment)
+            || yielded.any(&mut |e| Input::of(e).is_some())
+        {
+            return None;
+        }
+        let len = self.replay_mut().bound.len();
+        options.iter().position(|element| {
+            self.bind_value(bound, Ok(element.clone()));
+            let may_match = self.steps(lets).is_err() || self.shortcut(yielded).is_none_or(|value| value == result);
+            self.replay_mut().bound.truncate(len);
+            may_match
+        })
     }
 
     fn contains(&self, set: &Expr, element: &Value) -> Result<bool, PathStop> {
@@ -94,6 +130,10 @@ impl<'r> EvalContext<'r> {
                     !is_blocked
                 });
                 options = Options::List(list);
+            }
+            if let Options::List(list) = &mut options {
+                let first = (list.len() > 1).then(|| self.first_yielding(bound, list, rest)).flatten();
+                list.drain(..first.unwrap_or(0));
             }
             let cache = &mut self.replay_mut().options;
             cache.resize(at, Options::Range(0, 0));
@@ -131,6 +171,17 @@ pub(super) fn yields_once(steps: &[Step]) -> bool {
 
 fn has_yield(step: &Step) -> bool {
     matches!(step, Step::Yield(_)) || step.inner().into_iter().flatten().any(has_yield)
+}
+
+/// Returns `true` if `e` uses `function` only to have the value `function[key]`.
+fn only_copies(e: &Expr, function: BoundId, key: BoundId) -> bool {
+    match &e.kind {
+        ExprKind::Index(base, index) if is_name(base, function) => is_name(index, key),
+        ExprKind::If(test, a, b) => {
+            !mentions(test, function) && only_copies(a, function, key) && only_copies(b, function, key)
+        }
+        _ => !mentions(e, function),
+    }
 }
 
 /// Returns the values of `name` for which `steps` can yield `result`.

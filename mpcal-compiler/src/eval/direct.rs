@@ -9,14 +9,17 @@
 
 mod builtins;
 mod sets;
+mod updates;
 mod witnesses;
 
+use std::cell::OnceCell;
 use std::sync::OnceLock;
 
 use mpcal_values::operators as rt;
 use mpcal_values::{EvalError, Function, Seq, Set, Value};
 
 pub(super) use self::sets::Elements;
+pub(super) use self::updates::{is_name, mentions};
 pub(super) use self::witnesses::witnesses;
 use super::context::EvalContext;
 use super::inputs::{Input, Inputs};
@@ -55,7 +58,7 @@ enum Meaning<'e> {
     Value(Value),
     /// A `LET` definition, which is evaluated when it is first used.
     Definition(&'e LetDefinition),
-    /// An argument that was declined. The call succeeds if it does not use the argument.
+    /// An argument or a definition that was declined. An expression succeeds if it does not use the name.
     Declined,
 }
 
@@ -80,6 +83,8 @@ impl Scope for EvalContext<'_> {
 pub(super) struct Direct<'e> {
     program: &'e Program,
     scope: &'e dyn Scope,
+    /// The value of `$variable`, once it has been looked up.
+    mapped_variable: OnceCell<Option<&'e Value>>,
     /// The names that are in scope, innermost last.
     names: Vec<(BoundId, Meaning<'e>)>,
     depth: usize,
@@ -89,7 +94,15 @@ pub(super) struct Direct<'e> {
 
 impl<'e> Direct<'e> {
     pub(super) fn new(context: &'e EvalContext<'_>) -> Self {
-        Self { program: context.program, scope: context, names: Vec::new(), depth: 0, has_overflowed: false }
+        let (mapped_variable, names) = Default::default();
+        Self { program: context.program, scope: context, mapped_variable, names, depth: 0, has_overflowed: false }
+    }
+
+    fn input(&self, e: &Expr) -> Option<&'e Value> {
+        match Input::of(e)? {
+            input @ Input::MappedVariable => *self.mapped_variable.get_or_init(|| self.scope.input_value(input)),
+            input => self.scope.input_value(input),
+        }
     }
 
     fn model(&self) -> &'e Model {
@@ -104,7 +117,7 @@ impl<'e> Direct<'e> {
             ExprKind::ModelValue(name) => Value::Model((&**name).into()),
             ExprKind::DefaultInit => Value::DEFAULT_INIT,
             ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
-                Input::of(e).and_then(|input| self.scope.input_value(input)).ok_or(Declined)?.clone()
+                self.input(e).ok_or(Declined)?.clone()
             }
             ExprKind::Bound(id) => self.name(*id)?,
             ExprKind::Constant(id) => match self.model().constants[id.index()].replaced {
@@ -135,11 +148,12 @@ impl<'e> Direct<'e> {
                 let fields = fields.iter().map(|(name, e)| Ok((name.value(), self.value(e)?)));
                 Value::function(fields.collect::<Outcome<_>>()?)
             }
-            ExprKind::Filter(..)
-            | ExprKind::Map(..)
-            | ExprKind::Function(..)
-            | ExprKind::Quantified(..)
-            | ExprKind::Choose(..) => self.comprehension(e)?,
+            ExprKind::Function(bindings, body) => {
+                self.single_update(bindings, body).or_else(|_| self.comprehension(e))?
+            }
+            ExprKind::Filter(..) | ExprKind::Map(..) | ExprKind::Quantified(..) | ExprKind::Choose(..) => {
+                self.comprehension(e)?
+            }
             ExprKind::Except(base, updates) => {
                 let mut whole = self.value(base)?;
                 updates.iter().try_for_each(|update| self.update(&mut whole, update))?;
@@ -188,9 +202,7 @@ impl<'e> Direct<'e> {
                 None => self.scope.name_value(*id),
             },
             ExprKind::Field(record, field) => rt::value_at(self.stored(record)?, &field.value()).ok(),
-            ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
-                self.scope.input_value(Input::of(e)?)
-            }
+            ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => self.input(e),
             _ => None,
         }
     }
@@ -240,9 +252,9 @@ impl<'e> Direct<'e> {
         match self.names[at].1 {
             Meaning::Value(ref value) => Ok(value.clone()),
             Meaning::Definition(own) if own.parameters.is_empty() => {
-                let value = self.with_arguments(&[], &[], |this| this.value(&own.body))?;
-                self.names[at].1 = Meaning::Value(value.clone());
-                Ok(value)
+                let value = self.with_arguments(&[], &[], |this| this.value(&own.body));
+                self.names[at].1 = value.as_ref().map_or(Meaning::Declined, |value| Meaning::Value(value.clone()));
+                value
             }
             Meaning::Definition(_) | Meaning::Declined => Err(Declined),
         }

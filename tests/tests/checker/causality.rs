@@ -113,6 +113,52 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
     assert!(is_valid(&validate(block, &log_of(&[reset]), &["x".to_owned()], 1_000)));
 }
 
+#[test]
+fn a_write_to_another_element_is_a_mismatch() {
+    let block =
+        "archetype A(ref f[_]) { go: f[2] := 5; } variables f = <<0, 0>>; process (a = 1) == instance A(ref f[_]);";
+    let log = |index, value| log_of(&[("A", 1, "go", vec![("f", true, Value::Int(index), Value::Int(value))])]);
+    assert!(is_valid(&validate(block, &log(2, 5), &[], 100)));
+    match validate(block, &log(1, 0), &[], 100).verdict {
+        Verdict::Unexplained(divergence) => assert!(divergence.next[0].why.contains("the model writes f[2], but")),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn only_the_macros_of_a_step_may_change_its_unmapped_variables() {
+    let block = "mapping macro Plain { read { yield $variable; } write { yield $value; } }
+        mapping macro Counted(ref count) { read { count := count + 1; yield $variable; } write { yield $value; } }
+        archetype A(ref x, ref y) variables t; { go: t := y; x := 5; }
+        archetype B(ref z) variables t; { go: t := z; }
+        archetype Aliased(ref x, ref y) { go: x := 5; }
+        variables g = 0, n = 0, h = 0;
+        process (a = 1) == instance A(ref g, ref n) mapping g via Plain;
+        process (b = 2) == instance B(ref h) mapping h via Counted(ref n);
+        process (c = 3) == instance Aliased(ref g, ref g) mapping @1 via Plain;";
+    let is_accepted = |step| is_valid(&validate(block, &log_of(&[step]), &[], 100));
+    assert!(is_accepted(step("A", 1, &[("y", false, 0), ("x", true, 5)])));
+    assert!(!is_accepted(step("A", 1, &[("y", false, 99), ("x", true, 5)])));
+    assert!(is_accepted(step("Aliased", 3, &[("x", true, 5)])));
+}
+
+/// The set of functions has 10^24 elements, so the choice must come from the logged value.
+#[test]
+fn a_read_determines_the_function_that_a_macro_chooses() {
+    let block = "mapping macro Lies { write { assert FALSE; } read {
+          with (lies \\in [2..4 -> [a : 1..10000, b : 1..10000]]) {
+            yield [n \\in 1..3 |-> IF n = 1 THEN [a |-> 0, b |-> 0] ELSE lies[n]]; }; } }
+        archetype A(ref x) variables t; { go: t := x; }
+        variables x = 0;
+        process (a = 1) == instance A(ref x) mapping x via Lies;";
+    let record =
+        |n| Value::function(["a", "b"].map(|field| (Value::Str(field.into()), Value::Int(n))).into_iter().collect());
+    for (heard, expected) in [([0, 7, 9_999], true), ([1, 7, 9_999], false), ([0, 7, 10_001], false)] {
+        let read = ("x", false, Value::Seq(Seq::new()), Value::Seq(heard.into_iter().map(record).collect()));
+        assert_eq!(is_valid(&validate(block, &log_of(&[("A", 1, "go", vec![read])]), &[], 100)), expected, "{heard:?}");
+    }
+}
+
 /// The sender's model could send the message after its log has ended, which only a killed process may have done.
 #[test]
 fn a_message_that_was_never_sent_is_a_mismatch() {
@@ -434,7 +480,33 @@ fn the_shortcut_agrees_with_the_evaluator() {
 /// An expression that fails must fail in trace validation too, or a log could match a step that the model cannot take.
 #[test]
 fn the_shortcut_agrees_on_random_expressions() {
-    let texts: Vec<_> = (1..=scale(150, 2_000)).map(expression).collect();
+    assert_shortcut_agrees(&(1..=scale(150, 2_000)).map(expression).collect::<Vec<_>>());
+}
+
+#[test]
+fn the_shortcut_agrees_on_updates_of_one_entry() {
+    let mut texts = Vec::new();
+    for function in ["[i \\in 1..9 |-> i]", "[i \\in 2..12 |-> i]"] {
+        for key in ["1", "9", "10"] {
+            for domain in [
+                "DOMAIN ff",
+                "(DOMAIN ff) \\cup {KEY}",
+                "(DOMAIN ff) \\cup {13}",
+                "(DOMAIN ff) \\ {KEY}",
+                "{yy \\in DOMAIN ff : yy # KEY \\/ yy > 5}",
+                "{yy \\in DOMAIN ff : yy # 3 \\/ yy > 5}",
+            ] {
+                for body in ["IF xx = KEY THEN -xx ELSE ff[xx]", "IF xx # KEY THEN ff[xx] ELSE ff[xx] + 1"] {
+                    let update = format!("[xx \\in {domain} |-> {body}]").replace("KEY", key);
+                    texts.push(format!("{{{update} : ff \\in {{{function}}}}}"));
+                }
+            }
+        }
+    }
+    assert_shortcut_agrees(&texts);
+}
+
+fn assert_shortcut_agrees(texts: &[String]) {
     let process = |(n, text): (usize, &String)| format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n");
     let (mut value_count, mut error_count) = (0, 0);
     for batch in texts.chunks(50) {

@@ -139,7 +139,7 @@ fn merge(first: Value, second: Value) -> Outcome<Value> {
     Ok(Value::function(first.merge(second)))
 }
 
-fn length(function: &Value) -> usize {
+pub(super) fn length(function: &Value) -> usize {
     match function {
         Value::Seq(items) => items.len(),
         Value::Function(function) => function.len(),
@@ -147,7 +147,7 @@ fn length(function: &Value) -> usize {
     }
 }
 
-fn function(value: Value) -> Outcome<Function<Value, Value>> {
+pub(super) fn function(value: Value) -> Outcome<Function<Value, Value>> {
     match value {
         Value::Function(function) => Ok(function),
         Value::Seq(items) => Ok((1..).map(Value::Int).zip(items.iter().cloned()).collect()),

@@ -3,8 +3,9 @@
 use std::cmp::Ordering;
 
 use mpcal_values::operators as rt;
-use mpcal_values::{Set, Value};
+use mpcal_values::{Function, Set, Value};
 
+use super::builtins::length;
 use super::{Declined, Direct, Outcome};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
@@ -114,9 +115,56 @@ impl<'e> Direct<'e> {
         }
     }
 
-    /// Returns the number of elements of `set`. The result of a filter is counted without building it.
+    /// Returns an element of `set`, without building a set of records. Declines if the set is empty.
+    fn some_element(&mut self, set: &'e Expr) -> Outcome<Value> {
+        match &set.kind {
+            ExprKind::RecordSet(fields) => {
+                let fields = fields.iter().map(|(name, factor)| Ok((name.value(), self.some_element(factor)?)));
+                Ok(Value::function(fields.collect::<Outcome<_>>()?))
+            }
+            ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
+                let operator = &self.model().operators[id.index()];
+                self.with_arguments(&operator.parameters, arguments, |this| this.some_element(&operator.body))
+            }
+            _ => match self.elements(set)? {
+                Elements::Range(first, len) => (len > 0).then_some(Value::Int(first)).ok_or(Declined),
+                Elements::Set(set) => set.iter().next().cloned().ok_or(Declined),
+            },
+        }
+    }
+
+    /// Returns the elements of `set` if it names an operator whose value is cached.
+    fn constant_set(&mut self, set: &'e Expr) -> Option<Set<Value>> {
+        let ExprKind::Call(id, _) = &set.kind else { return None };
+        self.program.code().constant_operators.0[id.index()].as_ref()?;
+        self.set(set).ok()
+    }
+
+    /// Returns an element of `[from -> to]` that agrees with the function `wanted` wherever that is possible.
+    pub(in crate::eval) fn closest_function(&mut self, from: &'e Expr, to: &'e Expr, wanted: &Value) -> Outcome<Value> {
+        let mut function = Function::new();
+        for key in self.set(from)?.iter() {
+            let value = match rt::value_at(wanted, key) {
+                Ok(value) if self.contains(to, value)? => value.clone(),
+                _ => self.some_element(to)?,
+            };
+            function.insert(key.clone(), value);
+        }
+        Ok(Value::function(function))
+    }
+
+    /// Returns the number of elements of `set`. A domain or the result of a filter is counted without building it.
     pub(super) fn cardinality(&mut self, set: &'e Expr) -> Outcome<usize> {
-        let ExprKind::Filter(binding, test) = &set.kind else { return Ok(self.elements(set)?.len()) };
+        let (binding, test) = match &set.kind {
+            ExprKind::Filter(binding, test) => (binding, test),
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => {
+                let function = self.value(&operands[0])?;
+                return matches!(function, Value::Seq(_) | Value::Function(_))
+                    .then(|| length(&function))
+                    .ok_or(Declined);
+            }
+            _ => return Ok(self.elements(set)?.len()),
+        };
         let mut count = 0;
         self.any(std::slice::from_ref(binding), &mut |this, _| {
             count += usize::from(this.truth(test)?);
@@ -174,10 +222,9 @@ impl<'e> Direct<'e> {
             }
             (ExprKind::Call(id, arguments), _) => {
                 let operator = &self.model().operators[id.index()];
-                let is_constant = self.program.code().constant_operators.0[id.index()].is_some();
-                match is_constant.then(|| self.set(set)) {
-                    Some(Ok(elements)) => Ok(rt::member(element, &elements)?),
-                    _ => self
+                match self.constant_set(set) {
+                    Some(elements) => Ok(rt::member(element, &elements)?),
+                    None => self
                         .with_arguments(&operator.parameters, arguments, |this| this.contains(&operator.body, element)),
                 }
             }
