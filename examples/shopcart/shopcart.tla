@@ -24,30 +24,33 @@ Put == "put"
 Drop == "drop"
 
 (***************************************************************************)
-(* A replica consists of the live additions (`holds`) and all additions    *)
-(* that it has seen (`heard`). An addition that was seen but is not live   *)
-(* has been removed, so no tombstones are needed. `removed` records        *)
-(* removals only for the invariants.                                       *)
+(* A replica consists of the live additions (`holds`) and a version vector *)
+(* (`heard`), which counts the changes of each node that it has seen. An   *)
+(* addition that was seen but is not live has been removed, so no          *)
+(* tombstones are needed.                                                  *)
 (***************************************************************************)
-Empty == [holds |-> {}, heard |-> {}, removed |-> {}]
+Empty == [holds |-> {}, heard |-> [node \in Nodes |-> 0]]
 
 Content(replica) == {addition.item : addition \in replica.holds}
 
 \* The replica of `node` after a local change that sets its contents to `content`.
 Changed(replica, node, content) ==
-  LET number == Cardinality({addition \in replica.heard : addition.by = node}) + 1
+  LET number == replica.heard[node] + 1
       added == {[item |-> item, by |-> node, number |-> number] : item \in content \ Content(replica)}
       dropped == {addition \in replica.holds : addition.item \notin content}
-  IN [holds |-> (replica.holds \ dropped) \cup added,
-      heard |-> replica.heard \cup added,
-      removed |-> replica.removed \cup dropped]
+  IN IF added = {} /\ dropped = {} THEN replica
+     ELSE [holds |-> (replica.holds \ dropped) \cup added, heard |-> [replica.heard EXCEPT ![node] = number]]
+
+\* The additions among `additions` that `replica` has never seen.
+Unseen(replica, additions) == {addition \in additions : addition.number > replica.heard[addition.by]}
+
+Max(a, b) == IF a > b THEN a ELSE b
 
 \* Merges two replicas. An addition is dropped if one side has seen and removed it, and kept if one side has never seen
 \* it.
 Merged(ours, theirs) ==
-  [holds |-> (ours.holds \cap theirs.holds) \cup (ours.holds \ theirs.heard) \cup (theirs.holds \ ours.heard),
-   heard |-> ours.heard \cup theirs.heard,
-   removed |-> ours.removed \cup theirs.removed]
+  [holds |-> (ours.holds \cap theirs.holds) \cup Unseen(theirs, ours.holds) \cup Unseen(ours, theirs.holds),
+   heard |-> [node \in Nodes |-> Max(ours.heard[node], theirs.heard[node])]]
 
 \* A replica's history is a sequence of states. `Now` is its latest state; `Then` appends a state if it differs.
 Now(states) == states[Len(states)]
@@ -301,16 +304,28 @@ Spec == /\ Init /\ [][Next]_vars
 
 \* END TRANSLATION TLA-3ce4b371b774d0a30cc49d5f1f40c39b
 
-\* A replica holds exactly the additions that it has seen and that it does not know to be removed. So no addition is
-\* lost, and no removed item reappears.
-Exact == \A node \in Nodes : LET replica == Now(carts[node]) IN replica.holds = replica.heard \ replica.removed
+\* The first `count` local changes of `node`, each with the live additions before and after it.
+LocalChanges(node, count) ==
+  LET states == carts[node]
+      IsCounted(at) == states[at - 1].heard[node] < states[at].heard[node] /\ states[at].heard[node] <= count
+  IN {[before |-> states[at - 1].holds, after |-> states[at].holds] : at \in {at \in 2..Len(states) : IsCounted(at)}}
 
-\* Nodes that have seen the same additions and removals have the same cart.
+\* A replica holds exactly the additions that the changes it has seen have made and not removed. So no addition is lost,
+\* and no removed item reappears.
+Exact ==
+  \A node \in Nodes :
+    LET replica == Now(carts[node])
+        changes == UNION {LocalChanges(other, replica.heard[other]) : other \in Nodes}
+        added == UNION {change.after \ change.before : change \in changes}
+        removed == UNION {change.before \ change.after : change \in changes}
+    IN replica.holds = added \ removed
+
+\* Nodes that have seen the same changes have the same cart.
 SameNewsSameCart ==
   \A m, n \in Nodes :
     LET a == Now(carts[m])
         b == Now(carts[n])
-    IN a.heard = b.heard /\ a.removed = b.removed => Content(a) = Content(b)
+    IN a.heard = b.heard => Content(a) = Content(b)
 
 \* Eventually all nodes have and show the same cart.
 Converges == <>[](\A m, n \in Nodes : Now(carts[m]) = Now(carts[n]) /\ screens[m] = Content(Now(carts[n])))

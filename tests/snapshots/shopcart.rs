@@ -86,23 +86,22 @@ mod model {
             rt::range(1, self.num_nodes)
         }
 
-        /// A replica consists of the live additions (`holds`) and all additions
-        /// that it has seen (`heard`). An addition that was seen but is not live
-        /// has been removed, so no tombstones are needed. `removed` records
-        /// removals only for the invariants.
+        /// A replica consists of the live additions (`holds`) and a version vector
+        /// (`heard`), which counts the changes of each node that it has seen. An
+        /// addition that was seen but is not live has been removed, so no
+        /// tombstones are needed.
         ///
-        /// `Empty == [holds |-> {}, heard |-> {}, removed |-> {}]`, shopcart.tla:32
-        pub fn empty(&self) -> Replica {
-            Replica {
+        /// `Empty == [holds |-> {}, heard |-> [node \in Nodes |-> 0]]`, shopcart.tla:32
+        pub fn empty(&self) -> rt::Eval<Replica> {
+            Ok(Replica {
                 holds: rt::Set::<Addition>::new(),
-                heard: rt::Set::<Addition>::new(),
-                removed: rt::Set::<Addition>::new(),
-            }
+                heard: rt::function(&self.nodes()?, |node| Ok(0))?,
+            })
         }
 
         /// A replica's history is a sequence of states. `Now` is its latest state; `Then` appends a state if it differs.
         ///
-        /// `Now(states) == states[Len(states)]`, shopcart.tla:53
+        /// `Now(states) == states[Len(states)]`, shopcart.tla:56
         pub fn now(&self, states: &rt::Seq<Replica>) -> rt::Eval<Replica> {
             Ok(states.at(rt::len(states))?.clone())
         }
@@ -122,12 +121,7 @@ mod model {
             content: &rt::Set<rt::Str>,
         ) -> rt::Eval<Replica> {
             let number = rt::lazy(|| -> rt::Eval<i64> {
-                rt::add(
-                    rt::cardinality(
-                        &rt::filter(&replica.heard, |addition| Ok(addition.by == node))?,
-                    ),
-                    1,
-                )
+                rt::add(*replica.heard.at(&node)?, 1)
             });
             let added = rt::map(
                 &rt::difference(content, &self.content(replica)?),
@@ -139,18 +133,32 @@ mod model {
                     })
                 },
             )?;
-            let dropped = rt::filter(
-                &replica.holds,
-                |addition| Ok(!content.contains(&addition.item)),
-            )?;
-            Ok(Replica {
-                holds: rt::union(&rt::difference(&replica.holds, &dropped), &added),
-                heard: rt::union(&replica.heard, &added),
-                removed: rt::union(&replica.removed, &dropped),
-            })
+            let dropped = rt::lazy(|| -> rt::Eval<rt::Set<Addition>> {
+                rt::filter(
+                    &replica.holds,
+                    |addition| Ok(!content.contains(&addition.item)),
+                )
+            });
+            Ok(
+                if added.is_empty() && rt::needed(&dropped)?.is_empty() {
+                    replica.clone()
+                } else {
+                    Replica {
+                        holds: rt::union(
+                            &rt::difference(&replica.holds, rt::needed(&dropped)?),
+                            &added,
+                        ),
+                        heard: {
+                            let mut changed = replica.heard.clone();
+                            *changed.at_mut(&node)? = number.clone()?;
+                            changed
+                        },
+                    }
+                },
+            )
         }
 
-        /// `Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states, replica)`, shopcart.tla:54
+        /// `Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states, replica)`, shopcart.tla:57
         pub fn then(
             &self,
             states: rt::Seq<Replica>,
@@ -168,19 +176,42 @@ mod model {
         /// Merges two replicas. An addition is dropped if one side has seen and removed it, and kept if one side has never seen
         /// it.
         ///
-        /// `Merged`, shopcart.tla:47
-        pub fn merged(&self, ours: &Replica, theirs: &Replica) -> Replica {
-            Replica {
+        /// `Merged`, shopcart.tla:51
+        pub fn merged(&self, ours: &Replica, theirs: &Replica) -> rt::Eval<Replica> {
+            Ok(Replica {
                 holds: rt::union(
                     &rt::union(
                         &rt::intersection(&ours.holds, &theirs.holds),
-                        &rt::difference(&ours.holds, &theirs.heard),
+                        &self.unseen(theirs, &ours.holds)?,
                     ),
-                    &rt::difference(&theirs.holds, &ours.heard),
+                    &self.unseen(ours, &theirs.holds)?,
                 ),
-                heard: rt::union(&ours.heard, &theirs.heard),
-                removed: rt::union(&ours.removed, &theirs.removed),
-            }
+                heard: rt::function(
+                    &self.nodes()?,
+                    |node| -> rt::Eval<i64> {
+                        Ok(self.max(*ours.heard.at(node)?, *theirs.heard.at(node)?))
+                    },
+                )?,
+            })
+        }
+
+        /// The additions among `additions` that `replica` has never seen.
+        ///
+        /// `Unseen`, shopcart.tla:45
+        pub fn unseen(
+            &self,
+            replica: &Replica,
+            additions: &rt::Set<Addition>,
+        ) -> rt::Eval<rt::Set<Addition>> {
+            rt::filter(
+                additions,
+                |addition| Ok(addition.number > *replica.heard.at(&addition.by)?),
+            )
+        }
+
+        /// `Max(a, b) == IF a > b THEN a ELSE b`, shopcart.tla:47
+        pub fn max(&self, a: i64, b: i64) -> i64 {
+            if a > b { a } else { b }
         }
     }
     rt::identity!(Constants);
@@ -197,17 +228,16 @@ mod model {
     }
     rt::record!(Addition { by = "by", item = "item", number = "number" });
 
-    /// A record `[heard, holds, removed]`.
+    /// A record `[heard, holds]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Replica {
         #[serde(deserialize_with = "rt::field_of::<Replica, _, _>")]
-        pub heard: rt::Set<Addition>,
+        pub heard: rt::Function<i64, i64>,
         pub holds: rt::Set<Addition>,
-        pub removed: rt::Set<Addition>,
     }
-    rt::record!(Replica { heard = "heard", holds = "holds", removed = "removed" });
+    rt::record!(Replica { heard = "heard", holds = "holds" });
 
     /// A record `[item, kind]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -232,7 +262,7 @@ mod model {
 
     /// The variable holds a replica's whole history, because a peer may receive any past state at any time.
     ///
-    /// Mapping macro `AddWins`, shopcart.tla:61. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `AddWins`, shopcart.tla:64. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `AddWins`",
         label = "the parameter is mapped via `AddWins`",
@@ -242,7 +272,7 @@ mod model {
 
     /// Shows the cart to the user. Unlike a reply, a cart answers no request and replaces the last one.
     ///
-    /// Mapping macro `Screen`, shopcart.tla:71. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Screen`, shopcart.tla:74. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Screen`",
         label = "the parameter is mapped via `Screen`",
@@ -258,9 +288,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `start`, shopcart.tla:83
+            /// `start`, shopcart.tla:86
             Start,
-            /// `shop`, shopcart.tla:87
+            /// `shop`, shopcart.tla:90
             Shop,
             Done,
         }
@@ -270,11 +300,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `seen = {}`, shopcart.tla:81
+            /// `seen = {}`, shopcart.tla:84
             pub seen: rt::Set<rt::Str>,
         }
 
-        /// Archetype `Shopper`, shopcart.tla:80
+        /// Archetype `Shopper`, shopcart.tla:83
         pub struct Shopper {
             id: i64,
             state: State,
@@ -317,7 +347,7 @@ mod model {
                 })
             }
 
-            /// `start`, shopcart.tla:83
+            /// `start`, shopcart.tla:86
             //   seen := cart[self];
             //   screen[self] := seen;
             fn start(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -327,7 +357,7 @@ mod model {
                 Ok(Label::Shop)
             }
 
-            /// `shop`, shopcart.tla:87
+            /// `shop`, shopcart.tla:90
             //   while (TRUE) {
             //     either {
             //       with (change = wish) {
@@ -385,7 +415,7 @@ mod model {
                                 self.state.seen.contains(&change.item)
                                     == (change.kind == ChangeKind::Put),
                                 "(change.item \\in seen) = (change.kind = Put)",
-                                "shopcart.tla:99:20",
+                                "shopcart.tla:102:20",
                             )?;
                         Ok(Label::Shop)
                     }
@@ -431,7 +461,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `hear`, shopcart.tla:134
+            /// `hear`, shopcart.tla:137
             Hear,
             Done,
         }
@@ -443,7 +473,7 @@ mod model {
             pub label: Label,
         }
 
-        /// Archetype `hearing`, shopcart.tla:132
+        /// Archetype `hearing`, shopcart.tla:135
         pub struct Hearing {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -478,7 +508,7 @@ mod model {
                 })
             }
 
-            /// `hear`, shopcart.tla:134
+            /// `hear`, shopcart.tla:137
             //   while (TRUE) {
             //     with (node = -self;
             //           other \in Nodes;
@@ -498,7 +528,7 @@ mod model {
                     .merged(
                         &self.constants.now(carts.at(rt::needed(&node)?)?)?,
                         carts.at(&other)?.at(at)?,
-                    );
+                    )?;
                 let condition = after
                     != self.constants.now(carts.at(rt::needed(&node)?)?)?;
                 section.wait_for(condition)?;
@@ -618,7 +648,7 @@ mod model {
                     .assert(
                         false,
                         "Requests([kind: {Put, Drop}, item: Items])",
-                        "shopcart.tla:126:24",
+                        "shopcart.tla:129:24",
                     )?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -643,7 +673,7 @@ mod model {
             ) -> rt::Step<rt::Set<rt::Str>> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
                 let mut result = None;
-                section.assert(false, "FALSE", "shopcart.tla:73:14")?;
+                section.assert(false, "FALSE", "shopcart.tla:76:14")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -700,7 +730,7 @@ mod model {
                 value: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(!value, "Crash(ref crashes)", "shopcart.tla:128:22")?;
+                section.assert(!value, "Crash(ref crashes)", "shopcart.tla:131:22")?;
                 variable = false;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -728,15 +758,15 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `carts = [node \in Nodes |-> <<Empty>>]`, shopcart.tla:113
+            /// `carts = [node \in Nodes |-> <<Empty>>]`, shopcart.tla:116
             pub carts: rt::Shared<rt::Function<i64, rt::Seq<Replica>>>,
-            /// `screens = [node \in Nodes |-> {}]`, shopcart.tla:114
+            /// `screens = [node \in Nodes |-> {}]`, shopcart.tla:117
             pub screens: rt::Shared<rt::Function<i64, rt::Set<rt::Str>>>,
-            /// `wishes = Changes`, shopcart.tla:115
+            /// `wishes = Changes`, shopcart.tla:118
             pub wishes: rt::Shared<i64>,
-            /// `down = FALSE`, shopcart.tla:116
+            /// `down = FALSE`, shopcart.tla:119
             pub down: rt::Shared<bool>,
-            /// `crashes = Crashes`, shopcart.tla:117
+            /// `crashes = Crashes`, shopcart.tla:120
             pub crashes: rt::Shared<i64>,
         }
 
@@ -745,7 +775,9 @@ mod model {
             pub fn new(constants: &Constants) -> rt::Eval<Self> {
                 let carts = rt::function(
                     &constants.nodes()?,
-                    |node| Ok(rt::Seq::<Replica>::from([constants.empty()])),
+                    |node| -> rt::Eval<rt::Seq<Replica>> {
+                        Ok(rt::Seq::<Replica>::from([constants.empty()?]))
+                    },
                 )?;
                 let screens = rt::function(
                     &constants.nodes()?,
@@ -887,7 +919,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `shopper`, shopcart.tla:119
+    /// A handle to a running process `shopper`, shopcart.tla:122
     #[derive(Clone)]
     pub struct ShopperHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ShopperHandle, "shopper", i64);

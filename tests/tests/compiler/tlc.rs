@@ -356,7 +356,7 @@ const FAULTS: &[Fault] = &[
     Fault {
         example: "shopcart",
         // A replica adopts all items of another replica, including those that it has seen removed.
-        text: "\\cup (theirs.holds \\ ours.heard),",
+        text: "\\cup Unseen(ours, theirs.holds),",
         replacement: "\\cup theirs.holds,",
         expected_error: "Invariant Exact is violated",
     },
