@@ -8,6 +8,7 @@ use std::time::Instant;
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
+use crate::compare_tlc::median;
 use crate::repository::{cargo, command, root, run};
 
 /// The arguments of `cargo xtask trace-speed`.
@@ -19,7 +20,10 @@ pub(crate) struct Arguments {
     /// Multiply the length of each run by these factors
     #[arg(long, value_name = "FACTOR", value_delimiter = ',', default_value = "1")]
     scale: Vec<f64>,
-    /// Also time each example this many times without a log, with a log and with a buffered log, and keep the best
+    /// Validate each run this many times, and report the median
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    rounds: usize,
+    /// Also time each example this many times without a log, with a log and with a buffered log, and compare the medians
     #[arg(long, value_name = "N", default_value_t = 0)]
     overhead: usize,
     /// Run the examples in this directory instead of building them
@@ -113,12 +117,22 @@ impl Run {
     }
 }
 
-/// Runs `trace check` with the configuration `trace.cfg` in `directory`, and prints a row of the table.
-fn validate(name: &str, mut check: Command, model: &Path, directory: &Path, extra: &str) -> Result<bool> {
+/// Runs `trace check` `rounds` times with the configuration `trace.cfg` in `directory`, and prints a row of the table.
+fn validate(
+    name: &str,
+    (mut check, rounds): (Command, usize),
+    model: &Path,
+    directory: &Path,
+    extra: &str,
+) -> Result<bool> {
     check.args(["--message-format", "json", "--config"]).arg(directory.join("trace.cfg")).arg(model);
-    let (logs, start) = (directory.join("steps"), Instant::now());
-    let output = check.arg(&logs).output().context("cannot run mpcal-build")?;
-    let seconds = start.elapsed().as_secs_f64();
+    let logs = directory.join("steps");
+    check.arg(&logs);
+    let mut timed = |_| {
+        let start = Instant::now();
+        check.output().map(|output| (start.elapsed().as_secs_f64(), output)).context("cannot run mpcal-build")
+    };
+    let (seconds, output) = median((0..rounds.max(1)).map(&mut timed).collect::<Result<_>>()?, |(seconds, _)| *seconds);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let (steps, verdict) = (report["steps"].as_f64(), report["verdict"].as_str().unwrap_or_default());
     let steps = steps.with_context(|| {
@@ -142,9 +156,10 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
     }
     let examples = std::path::absolute(arguments.examples.clone().unwrap_or_else(|| target.join("release")))?;
     let checker = std::path::absolute(arguments.checker.clone().unwrap_or_else(|| examples.join("mpcal-build")))?;
-    let check = |flags: &str| command(&checker, &format!("trace check {flags}"));
+    let check = |flags: &str| (command(&checker, &format!("trace check {flags}")), arguments.rounds);
 
-    let (overhead, lines) = if arguments.overhead > 0 { (" slowdown | buffered |", " --- | --- |") } else { ("", "") };
+    let (overhead, lines) =
+        if arguments.overhead > 0 { (" throughput lost | if buffered |", " --- | --- |") } else { ("", "") };
     println!("| run | verdict | steps | validation | steps per second | bytes per step |{overhead}");
     println!("| --- | --- | --- | --- | --- | --- |{lines}");
     let stored = root().join("tests/fixtures/traces");
@@ -154,20 +169,21 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
         let (size, directory) =
             ((f64::from(run.size) * scale).ceil() as u32, target.join("trace-speed").join(run.name));
         let logs = directory.join("steps");
-        let mut best = [f64::INFINITY; 3];
+        let mut times = [const { Vec::new() }; 3];
         // A program that creates its own log cannot be made to buffer it.
         let modes = [(None, false), (Some(&*logs), false), (Some(&*logs), true)];
         let modes = &modes[..if run.arguments.contains("--step-log") { 2 } else { 3 }];
         for _ in 0..arguments.overhead {
-            for (best, &(logs, is_buffered)) in best.iter_mut().zip(modes) {
-                *best = best.min(run.record(&examples, size, logs, is_buffered)?);
+            for (times, &(logs, is_buffered)) in times.iter_mut().zip(modes) {
+                times.push(run.record(&examples, size, logs, is_buffered)?);
             }
         }
-        let slowdown = |seconds: f64| match seconds.is_finite() {
-            true => format!(" {:.0} % |", 100.0 * (1.0 - best[0] / seconds)),
-            false => " |".to_owned(),
+        let [plain, logged, buffered] = times.map(|times| (!times.is_empty()).then(|| median(times, |time| *time)));
+        let loss = |seconds: Option<f64>| match plain.zip(seconds) {
+            Some((plain, seconds)) => format!(" {:.0} % |", 100.0 * (1.0 - plain / seconds)),
+            None => " |".to_owned(),
         };
-        let extra = if arguments.overhead > 0 { slowdown(best[1]) + &slowdown(best[2]) } else { String::new() };
+        let extra = if arguments.overhead > 0 { loss(logged) + &loss(buffered) } else { String::new() };
         run.record(&examples, size, Some(&logs), false)?;
         fs::write(directory.join("trace.cfg"), run.configuration(size))?;
         let model = run.directory().join(run.name.rsplit('/').next().unwrap_or(run.name)).with_extension("tla");
