@@ -53,6 +53,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             left_out.push(format!("{name}: runs commands, or takes twice the time limit according to its manifest"));
             continue;
         }
+        if model.is_random()? {
+            left_out.push(format!("{name}: its states differ between checkers, and between runs"));
+            continue;
+        }
         let tlc = session.checkers.tlc(model, Jvm::Recommended, limit)?;
         if !tlc.has_liveness || !tlc.verdict().is_conclusive() || tlc.seconds < MIN_TLC_SECONDS {
             println!("{progress}: not counted; TLC: {tlc}{}", if tlc.has_liveness { "" } else { ", no liveness" });
@@ -60,9 +64,7 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             continue;
         }
         let ours = session.checkers.ours(model, limit)?;
-        // The states of a random model differ between checkers, and between runs.
-        let is_comparable = ours.verdict() == tlc.verdict() && model.is_random()?;
-        let ratio = if is_comparable { tlc.seconds / ours.seconds } else { ratio(&ours, &tlc) };
+        let ratio = ratio(&ours, &tlc);
         println!("{progress}: {ratio:.1} ×; {ours}; TLC: {tlc}");
         if ratio == 0.0 && !ours.is_timeout {
             wrong.push(format!("{name}: {ours:#}; TLC: {tlc:#}"));
