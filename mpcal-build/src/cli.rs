@@ -122,7 +122,7 @@ enum MessageFormat {
 enum Command {
     Check(check::Check),
     Watch(watch::Watch),
-    Verify(verify::Verify),
+    Verify(Box<verify::Verify>),
     Walk(walk::Walk),
     #[cfg(feature = "explore")]
     Explore(explore::Explore),

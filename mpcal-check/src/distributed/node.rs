@@ -17,7 +17,7 @@ use super::system::{Distributable, ValueCodec};
 use super::wire::{Dictionary, Kind, SentValues};
 use super::{Error, Usage};
 use crate::model::deltas::ComponentChanges;
-use crate::model::system::Worker;
+use crate::model::system::{System, Worker};
 use crate::search::breadth_first::{merge_coverage, SearchResult};
 use crate::search::limits::{Deadline, Pace, Phase, Progress, PROGRESS_INTERVAL};
 use crate::search::liveness::monitor::LivenessMonitor;
@@ -51,6 +51,9 @@ enum Ending {
     Stopped(Stop),
     Violated(Violation),
 }
+
+/// The data that the threads of a round share, the lanes, the frontiers and the thread pool.
+type RoundParts<'r, S> = (Round<'r, S>, &'r mut [Lane<<S as System>::Worker>], &'r mut [Frontier; 2], &'r WorkerPool);
 
 /// One process of a search.
 pub(super) struct Node<'n, 'm, S: Distributable> {
@@ -218,8 +221,7 @@ where
         self.options.spill_error(error).into()
     }
 
-    /// Starts a round, and returns the data that its threads share, the lanes, the frontiers and the thread pool.
-    fn begin_round(&mut self, end: Instant) -> (Round<'_, S>, &mut [Lane<S::Worker>], &mut [Frontier; 2], &WorkerPool) {
+    fn begin_round(&mut self, end: Instant) -> RoundParts<'_, S> {
         let room = self.options.limits.states.saturating_sub(self.total.counts.distinct());
         let round = Round {
             system: self.system,
