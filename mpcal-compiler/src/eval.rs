@@ -11,6 +11,7 @@
 //! Temporal properties are decomposed into [predicates](Predicate) over one state or one step. A program that was
 //! created by [`Program::watching`] also records where its evaluation may differ from TLC's.
 
+mod accesses;
 mod branches;
 mod choices;
 mod context;

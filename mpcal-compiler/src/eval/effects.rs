@@ -8,12 +8,12 @@ use std::ops::ControlFlow;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
+use super::accesses::ResolvedAccess;
 use super::choices::yields_once;
 use super::context::EvalContext;
 use super::mismatch::MacroMismatch;
 use super::program::{Process, Program, VariableLocation};
 use super::section::PathStop;
-use super::step_matching::ResolvedAccess;
 use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::MappingMacroId;

@@ -3,10 +3,11 @@
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
+use super::accesses::ResolvedAccess;
 use super::effects::{Effects, Selection, MAX_ALTERNATIVES};
 use super::program::{Process, Program};
 use super::section::PathStop;
-use super::step_matching::{ResolvedAccess, StepMatcher};
+use super::step_matching::StepMatcher;
 use crate::base::source::{Sources, Span};
 use crate::ir::resolved::MappingMacroId;
 

@@ -554,7 +554,9 @@ impl<'r> EvalContext<'r> {
             if let Some(matcher) = &mut self.matcher {
                 matcher.note_write(&self.program.model, span, target.variable, &indices)?;
             }
-            return Ok(self.assign(span, target.variable, &indices, value)?);
+            self.assign(span, target.variable, &indices, value)?;
+            self.observe(target.variable, true);
+            return Ok(());
         };
         if self.match_mapped_access(span, &target, &indices, Some(&value))?.is_some() && self.is_global(&target) {
             return Ok(());

@@ -13,6 +13,7 @@
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
+use super::accesses::ResolvedAccess;
 use super::context::{part, EvalContext};
 use super::effects::Effects;
 use super::fault::{Eval, Fault};
@@ -22,28 +23,10 @@ use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors, Transition};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Argument, MappingMacroId, Model, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, MappingMacroId, Model, VariableId};
 
 /// A variable, and the indices that select a part of it.
 pub(super) type Location = (VariableId, Vec<Value>);
-
-/// A read or write of a `ref` parameter that the running system logged. It is stored with the model variable that the
-/// parameter refers to, and with the parameter's mapping macro, if any.
-pub(super) struct ResolvedAccess<'r> {
-    pub(super) access: &'r Access,
-    /// The index of the access in its step.
-    pub(super) position: usize,
-    pub(super) variable: VariableId,
-    pub(super) indices: Vec<Value>,
-    pub(super) mapping: Option<MappingMacroId>,
-}
-
-impl ResolvedAccess<'_> {
-    /// Returns `true` if this access and `variable[indices]` overlap: the indices of one are a prefix of the other's.
-    fn overlaps(&self, variable: VariableId, indices: &[Value]) -> bool {
-        self.variable == variable && self.indices.iter().zip(indices).all(|(own, other)| own == other)
-    }
-}
 
 /// The closeness of a rejected path to the logged step. The fields are compared in order.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,6 +49,9 @@ struct Path {
     /// The unmapped variables that the path has written, with the statements. Only explanations and isolated replays
     /// need them.
     written: Vec<(Location, Span)>,
+    /// The values of each [exposed](StepMatcher::is_exposed_to_macro) variable when the path read it, or with `true`,
+    /// after the path wrote it.
+    observed: Vec<(VariableId, bool, Value)>,
     /// The number of reads of unmapped variables that the log has too.
     read_count: usize,
     /// The first false guard that the path has passed over.
@@ -158,7 +144,7 @@ impl<'r> StepMatcher<'r> {
 
     /// Saves `mismatch` as the explanation, if the current path has come closer to the logged step than any other.
     fn explain(&mut self, mismatch: impl FnOnce() -> Mismatch) {
-        let Path { matched, read_count, written, false_guard, has_ended, is_complete } = &self.path;
+        let Path { matched, read_count, written, false_guard, has_ended, is_complete, .. } = &self.path;
         let closeness = Closeness {
             is_complete: *is_complete,
             matched_count: matched.len(),
@@ -225,6 +211,18 @@ impl<'r> StepMatcher<'r> {
         self.mapped.iter().any(|used| used.variable == variable || used.mapping.is_some_and(receives))
     }
 
+    /// Returns `true` if the path has read or written the logged value of `used`, whose variable a macro may have changed.
+    fn has_observed(&self, used: &ResolvedAccess<'_>, recorded: &Value) -> bool {
+        // The effect of a macro is unknown in an isolated replay, and if its variable is open.
+        let is_unknown = self.is_isolated() || self.effects.0.iter().any(Vec::is_empty);
+        is_unknown
+            || self.path.observed.iter().any(|(variable, is_write, whole)| {
+                *variable == used.variable
+                    && (*is_write || !used.access.is_write)
+                    && part(whole, &used.indices) == Ok(recorded)
+            })
+    }
+
     /// Makes the final comparison of an execution path with the logged step, once the path has reached its end.
     ///
     /// The path must have performed all logged reads and writes. A variable without a mapping macro may have changed
@@ -257,7 +255,11 @@ impl<'r> StepMatcher<'r> {
                 _ => continue,
             };
             let found = whole.and_then(|whole| part(whole, indices));
-            if found != Ok(recorded) && !self.is_exposed_to_macro(model, *variable) {
+            let is_match = match self.is_exposed_to_macro(model, *variable) {
+                true => self.has_observed(used, recorded) || !access.is_write && found == Ok(recorded),
+                false => found == Ok(recorded),
+            };
+            if !is_match {
                 let write = self.path.written.iter().rfind(|((own, path), _)| used.overlaps(*own, path));
                 wrong = Some((*access, found, write.filter(|_| access.is_write).map(|(_, at)| *at)));
                 break;
@@ -295,84 +297,7 @@ fn wrong_value(access: &Access, found: Eval<&Value>) -> String {
     format!("{access} was recorded, where {found} is {verb} in the model")
 }
 
-/// Returns the subscripts of a logged access, such as `i` and `j` of `p[i][j]`. The log stores a single subscript as
-/// itself, and several subscripts as one sequence.
-fn indices(access: &Access, parameter: &Variable) -> Vec<Value> {
-    match (parameter.kind, &access.index) {
-        (VariableKind::Ref(1), one) => vec![one.clone()],
-        (_, Value::Seq(several)) => several.iter().cloned().collect(),
-        (_, other) => vec![other.clone()],
-    }
-}
-
 impl Program {
-    /// Finds the variable and mapping macro behind each logged read or write of `process`. The log names only the
-    /// archetype parameter that was accessed. An access is skipped if the archetype has no parameter of that name.
-    pub(super) fn resolve_accesses<'r>(
-        &'r self,
-        process: &Process,
-        accesses: &'r [Access],
-    ) -> impl Iterator<Item = ResolvedAccess<'r>> {
-        let instance = &self.model.processes[process.declaration];
-        let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        accesses.iter().enumerate().filter_map(move |(position, access)| {
-            let named = |p: &VariableId| *self.model.variable(*p).name == *access.parameter;
-            let at = parameters.iter().position(named)?;
-            let variable = match &instance.arguments[at] {
-                Argument::Ref(passed, ..) => *passed,
-                Argument::Value(_) => parameters[at],
-            };
-            let indices = indices(access, self.model.variable(parameters[at]));
-            Some(ResolvedAccess { access, position, variable, indices, mapping: instance.mappings[at] })
-        })
-    }
-
-    /// Returns `true` if a logged read or write fits the archetype of `process`. The archetype must have a parameter
-    /// with the logged name, and that parameter must take the logged number of indices.
-    #[must_use]
-    pub fn has_access(&self, process: &Process, access: &Access) -> bool {
-        let archetype = &self.model.archetypes[self.model.processes[process.declaration].archetype.index()];
-        let named = archetype.parameters.iter().find(|p| *self.model.variable(**p).name == *access.parameter);
-        let index_count = match &access.index {
-            Value::Seq(several) => several.len(),
-            _ => 1,
-        };
-        named.is_some_and(|parameter| match self.model.variable(*parameter).kind {
-            // A single index may be a sequence.
-            VariableKind::Ref(1) => true,
-            VariableKind::Ref(count) => count == index_count,
-            _ => index_count == 0,
-        })
-    }
-
-    /// Returns the global variable that `access` reads or writes through a mapping macro.
-    ///
-    /// The result holds the variable's index among the global variables, and the subscripts of the access, such as `i`
-    /// in `p[i]`. Returns `None` if the access has no mapping macro, or if its variable is not global.
-    #[must_use]
-    pub fn mapped(&self, process: &Process, access: &Access) -> Option<(u16, Vec<Value>)> {
-        let used = self
-            .resolve_accesses(process, std::slice::from_ref(access))
-            .next()
-            .filter(|used| used.mapping.is_some())?;
-        let VariableLocation::Global(at) = self.location(used.variable) else { return None };
-        Some((at, used.indices))
-    }
-
-    /// Returns the variables that a process accesses through `ref` parameters without a mapping macro.
-    pub(super) fn plain_variables(&self, process: &Process) -> Vec<VariableId> {
-        let instance = &self.model.processes[process.declaration];
-        let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        let is_ref = |p: &VariableId| matches!(self.model.variable(*p).kind, VariableKind::Ref(_));
-        let all = parameters.iter().zip(&instance.arguments).zip(&instance.mappings);
-        let plain = all.filter(|((parameter, _), mapping)| mapping.is_none() && is_ref(parameter));
-        let variable = |((parameter, argument), _): ((&VariableId, &Argument), _)| match argument {
-            Argument::Ref(passed, ..) => *passed,
-            Argument::Value(_) => *parameter,
-        };
-        plain.map(variable).collect()
-    }
-
     /// Returns `true` if `process` looks as if it had just started. `first` is the initial state of the same process.
     ///
     /// The two states must have the same label and the same values of the archetype's local variables. Durable
@@ -382,33 +307,6 @@ impl Program {
         let locals = &self.model.archetypes[self.model.processes[process.declaration].archetype.index()].locals;
         let mut volatile = locals.iter().filter(|v| !self.model.variable(**v).is_durable);
         process.pc == first.pc && volatile.all(|v| process.locals.get(v) == first.locals.get(v))
-    }
-
-    /// Returns the indices of the global variables that a process accesses through `ref` parameters without a mapping
-    /// macro.
-    #[must_use]
-    pub fn plain_globals(&self, process: &Process) -> Vec<u16> {
-        let all = self.plain_variables(process).into_iter();
-        let place = |variable| if let VariableLocation::Global(at) = self.location(variable) { Some(at) } else { None };
-        all.filter_map(place).collect()
-    }
-
-    /// Returns the largest number of indices with which a process accesses the global variable `at` through a mapping
-    /// macro, and `true` if all those macros belong to the standard library.
-    #[must_use]
-    pub fn mappings_of(&self, at: u16) -> (usize, bool) {
-        let (mut index_count, mut is_standard) = (0, true);
-        for instance in &self.model.processes {
-            for (argument, mapping) in instance.arguments.iter().zip(&instance.mappings) {
-                if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping) {
-                    if *passed == self.model.globals[usize::from(at)] {
-                        index_count = index_count.max(*count);
-                        is_standard &= self.model.mapping_macros[mapping.index()].standard.is_some();
-                    }
-                }
-            }
-        }
-        (index_count, is_standard)
     }
 
     /// Sets the unmapped `open` variables among `globals` to the values that a logged step of `process` read from them.
@@ -533,6 +431,15 @@ impl<'r> EvalContext<'r> {
         }
     }
 
+    /// Remembers the value of an unmapped `variable` that the path reads or has written, if a macro may change it too.
+    pub(super) fn observe(&mut self, variable: VariableId, is_write: bool) {
+        let is_exposed = |matcher: &StepMatcher<'_>| matcher.is_exposed_to_macro(&self.program.model, variable);
+        if self.matcher.as_ref().is_some_and(is_exposed) {
+            let observed = self.variable(variable).ok().map(|whole| (variable, is_write, whole.clone()));
+            self.matcher.iter_mut().for_each(|matcher| matcher.path.observed.extend(observed.clone()));
+        }
+    }
+
     /// Reads an unmapped variable during trace validation, with the two kinds of errors that any read has.
     pub(super) fn match_plain_read(
         &mut self,
@@ -540,6 +447,7 @@ impl<'r> EvalContext<'r> {
         variable: VariableId,
         indices: Vec<Value>,
     ) -> Result<Eval<Value>, PathStop> {
+        self.observe(variable, false);
         let value = self.variable(variable).and_then(|whole| part(whole, &indices)).cloned();
         let Some(matcher) = self.matcher.as_ref().filter(|own| own.is_explaining || own.is_isolated()) else {
             return Ok(value);

@@ -132,14 +132,18 @@ fn only_the_macros_of_a_step_may_change_its_unmapped_variables() {
         archetype A(ref x, ref y) variables t; { go: t := y; x := 5; }
         archetype B(ref z) variables t; { go: t := z; }
         archetype Aliased(ref x, ref y) { go: x := 5; }
+        archetype Both(ref z, ref y) variables t; { go: y := 7; with (a = z; b = y) { t := a + b; }; }
         variables g = 0, n = 0, h = 0;
         process (a = 1) == instance A(ref g, ref n) mapping g via Plain;
         process (b = 2) == instance B(ref h) mapping h via Counted(ref n);
-        process (c = 3) == instance Aliased(ref g, ref g) mapping @1 via Plain;";
+        process (c = 3) == instance Aliased(ref g, ref g) mapping @1 via Plain;
+        process (d = 4) == instance Both(ref h, ref n) mapping h via Counted(ref n);";
     let is_accepted = |step| is_valid(&validate(block, &log_of(&[step]), &[], 100));
     assert!(is_accepted(step("A", 1, &[("y", false, 0), ("x", true, 5)])));
     assert!(!is_accepted(step("A", 1, &[("y", false, 99), ("x", true, 5)])));
     assert!(is_accepted(step("Aliased", 3, &[("x", true, 5)])));
+    assert!(is_accepted(step("Both", 4, &[("y", true, 7), ("z", false, 0), ("y", false, 8)])));
+    assert!(!is_accepted(step("Both", 4, &[("y", true, 99), ("z", false, 0), ("y", false, 100)])));
 }
 
 /// The set of functions has 10^24 elements, so the choice must come from the logged value.
