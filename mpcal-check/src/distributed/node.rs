@@ -52,7 +52,7 @@ enum Ending {
     Violated(Violation),
 }
 
-/// The data that the threads of a round share, the lanes, the frontiers and the thread pool.
+/// A round's shared state, followed by its lanes, frontiers and thread pool.
 type RoundParts<'r, S> = (Round<'r, S>, &'r mut [Lane<<S as System>::Worker>], &'r mut [Frontier; 2], &'r WorkerPool);
 
 /// One process of a search.
@@ -221,6 +221,7 @@ where
         self.options.spill_error(error).into()
     }
 
+    /// Starts a round that expands states until `end`.
     fn begin_round(&mut self, end: Instant) -> RoundParts<'_, S> {
         let room = self.options.limits.states.saturating_sub(self.total.counts.distinct());
         let round = Round {

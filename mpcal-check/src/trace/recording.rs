@@ -229,7 +229,8 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
     let corrupt = |e: &dyn Display| format!("corrupt step log: {e}");
-    while next_frame(&mut from, &mut frame).map_err(|e| corrupt(&e))? {
+    let unreadable = |e: io::Error| if e.raw_os_error().is_some() { e.to_string() } else { corrupt(&e) };
+    while next_frame(&mut from, &mut frame).map_err(unreadable)? {
         if let [CAUSES, list @ ..] = &frame[..] {
             read_causes(list).map_err(|e| corrupt(&e))?;
             causes = list.into();
