@@ -149,9 +149,9 @@ fn only_the_macros_of_a_step_may_change_its_unmapped_variables() {
 /// The set of functions has 10^24 elements, so the choice must come from the logged value.
 #[test]
 fn a_read_determines_the_function_that_a_macro_chooses() {
-    let block = "mapping macro Lies { write { assert FALSE; } read {
+    let block = "mapping macro Lies { read {
           with (lies \\in [2..4 -> [a : 1..10000, b : 1..10000]]) {
-            yield [n \\in 1..3 |-> IF n = 1 THEN [a |-> 0, b |-> 0] ELSE lies[n]]; }; } }
+            yield [n \\in 1..3 |-> IF n = 1 THEN [a |-> 0, b |-> 0] ELSE lies[n]]; }; } write { yield $value; } }
         archetype A(ref x) variables t; { go: t := x; }
         variables x = 0;
         process (a = 1) == instance A(ref x) mapping x via Lies;";
