@@ -14,7 +14,7 @@ use std::{env, fs, thread};
 use anyhow::{ensure, Context, Result};
 use serde::Deserialize;
 
-use crate::repository::{cargo, command, entries, root, run};
+use crate::repository::{cargo, command, entries, peak_bytes, root, run};
 use crate::tools;
 
 /// A benchmark case: a model and a limit on the number of states to explore.
@@ -179,9 +179,7 @@ fn verify(compiler: &Path, model: &Path, name: &str, options: &str) -> Result<Ru
     let mut child = verify.arg(model).stdout(fs::File::create(&result)?).stderr(fs::File::create(&log)?).spawn()?;
     let mut bytes = 0;
     while child.try_wait()?.is_none() {
-        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap_or_default();
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next()?.parse().ok());
-        bytes = peak.map_or(bytes, |kibibytes: u64| kibibytes << 10);
+        bytes = peak_bytes(child.id()).unwrap_or(bytes);
         thread::sleep(Duration::from_millis(20));
     }
     ensure!(child.wait()?.success(), "`verify {options}` failed: see {} and {}", result.display(), log.display());

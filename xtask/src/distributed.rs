@@ -105,18 +105,6 @@ struct Session {
     end: Instant,
 }
 
-/// A SplitMix64 generator.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ mixed >> 31) % bound as u64) as usize
-    }
-}
-
 impl Arguments {
     pub(crate) fn run(&self) -> Result<()> {
         if let Step::Relay { count, delay_ms } = self.step {
@@ -134,7 +122,7 @@ impl Arguments {
         let directory = root().join(format!("target/distributed/{}", std::process::id()));
         fs::create_dir_all(&directory)?;
         let session = Session { checker, directory, end: Instant::now() + Duration::from_secs(60 * self.minutes) };
-        let mut random = Random(self.seed);
+        let mut random = fastrand::Rng::with_seed(self.seed);
         let outcome = match &self.step {
             Step::Compare(arguments) => arguments.run(&session, &mut random),
             Step::Memory { model, processes } => measure::memory(&session, &model.resolve(&session, 8)?, *processes),

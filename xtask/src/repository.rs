@@ -89,3 +89,10 @@ fn command_line(command: &Command) -> String {
     let words = [program].into_iter().chain(command.get_args());
     words.map(OsStr::to_string_lossy).collect::<Vec<_>>().join(" ")
 }
+
+/// Returns the peak resident memory of a running process in bytes, on Linux.
+pub(crate) fn peak_bytes(process: u32) -> Option<u64> {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let field = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    Some(field.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+}

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::network::Network;
 use super::run::{Model, Run};
-use super::{Random, Session};
+use super::Session;
 use crate::repository::{self, entries, examples, models};
 
 /// The fewest states of a public model that is worth comparing, unless it has a counterexample.
@@ -39,7 +39,7 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
-    pub(super) fn run(&self, session: &Session, random: &mut Random) -> Result<()> {
+    pub(super) fn run(&self, session: &Session, random: &mut fastrand::Rng) -> Result<()> {
         let most = self.processes.iter().copied().max().unwrap_or(1);
         let network = self.delay.map_or(Ok(Network::loopback()), |delay| Network::with_delay(most, delay))?;
         let (mut differences, mut own_count, mut public_count) = (Vec::new(), 0, 0);
@@ -52,7 +52,7 @@ impl Arguments {
         if let Some(checkout) = &self.examples {
             let mut left = public_models(session, checkout)?;
             while public_count < self.count && !left.is_empty() {
-                let model = left.swap_remove(random.below(left.len()));
+                let model = left.swap_remove(random.usize(..left.len()));
                 public_count += usize::from(self.compare(session, &network, &model, MIN_STATES, &mut differences)?);
             }
         }

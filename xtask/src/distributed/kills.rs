@@ -7,14 +7,14 @@ use anyhow::{ensure, Result};
 
 use super::network::Network;
 use super::run::{Model, Outcome, Run};
-use super::{Random, Session};
+use super::Session;
 
 /// The time in which the other processes must exit after a kill. A process that is killed before it has joined is only
 /// missed after the 30 seconds for connecting.
 const EXIT_LIMIT: Duration = Duration::from_secs(45);
 
 /// Kills one process in each of `kill_count` searches.
-pub(super) fn run(session: &Session, model: &Model, kill_count: usize, random: &mut Random) -> Result<()> {
+pub(super) fn run(session: &Session, model: &Model, kill_count: usize, random: &mut fastrand::Rng) -> Result<()> {
     let (checkpoint, network) = (session.directory.join("search.states"), Network::loopback());
     let start = |count: usize| {
         let flags = ["--threads", "1", "--checkpoint", "search.states", "--resume"];
@@ -31,8 +31,8 @@ pub(super) fn run(session: &Session, model: &Model, kill_count: usize, random: &
     while done < kill_count {
         // The file is missing if the last search has ended before its first checkpoint.
         let _ = fs::remove_file(&checkpoint);
-        let (count, later_count, moment) = (2 + random.below(3), 1 + random.below(4), random.below(longest_ms + 1));
-        let (mut run, victim) = (start(count)?, random.below(count));
+        let (count, later_count, moment) = (random.usize(2..=4), random.usize(1..=4), random.usize(..=longest_ms));
+        let (mut run, victim) = (start(count)?, random.usize(..count));
         if run.wait_for(Duration::from_millis(moment as u64))? {
             ensure!(moment > 0, "the model is too small to be killed");
             longest_ms = moment;

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::network::Network;
 use super::Session;
+use crate::repository::peak_bytes;
 
 /// A module and its configuration, with absolute paths.
 pub(super) struct Model {
@@ -98,7 +99,7 @@ impl<'s> Run<'s> {
             let mut is_over = true;
             for (child, peak) in self.children.iter_mut().zip(&mut self.peaks) {
                 if child.try_wait()?.is_none() {
-                    (is_over, *peak) = (false, peak_memory(child.id()).unwrap_or(*peak));
+                    (is_over, *peak) = (false, peak_bytes(child.id()).unwrap_or(*peak));
                 }
             }
             if is_over || start.elapsed() >= limit {
@@ -136,10 +137,4 @@ impl Drop for Run<'_> {
             let _ = child.wait();
         }
     }
-}
-
-fn peak_memory(process: u32) -> Option<u64> {
-    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-    let kibibytes = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.split_whitespace().next()?;
-    Some(kibibytes.parse::<u64>().ok()? << 10)
 }

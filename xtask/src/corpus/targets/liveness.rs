@@ -15,6 +15,7 @@ use super::model::read_lossy;
 use super::session::{print_list, Row, Session};
 use super::speed::{provenance, ratio, MIN_TLC_SECONDS};
 use crate::compare_tlc::median;
+use crate::repository::peak_bytes;
 
 /// The target for the peak memory of the whole process.
 const MAX_BYTES: u64 = 2_000_000_000;
@@ -158,11 +159,4 @@ fn watch(name: &str, command: &mut Command, log: &Path, limit: Duration) -> Resu
     }
     let output = read_lossy(log)?;
     Ok((Some(output.lines().filter(|line| !line.contains(" left")).collect::<Vec<_>>().join("\n")), peak))
-}
-
-/// Returns the peak resident memory of a running process.
-fn peak_bytes(process: u32) -> Option<u64> {
-    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-    let field = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    Some(field.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
