@@ -140,7 +140,7 @@ mod tests {
         assert_eq!(ranks(&[vec![1], vec![2]], cycle), [[1], [0]]);
     }
 
-    /// A sort that scans the dependencies of each head for each rank would take hours.
+    /// A sort that scans the dependencies of each head for each rank is quadratic on this input.
     #[test]
     fn an_event_can_wait_for_many_others() {
         const COUNT: usize = 200_000;
