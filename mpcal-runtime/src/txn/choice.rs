@@ -10,8 +10,6 @@
 //! If every path is blocked and one of them has read from an inbox with further messages, a *selective* round follows.
 //! In that round, a read of a standard link is a choice too, among the senders.
 
-use std::collections::HashMap;
-
 /// The state that resolves one archetype's nondeterministic choices (`either` and `with`). It tries the combinations of
 /// choices in round-robin order, so that no combination is starved.
 #[derive(Debug, Default)]
@@ -20,8 +18,9 @@ pub(crate) struct Chooser {
     /// has one alternative for each `either` or `with`, in order of execution. The starting point rotates, so that the
     /// alternatives take turns.
     ///
-    /// The second table is for selective rounds, whose trees have another shape.
-    starts: [HashMap<&'static str, Vec<usize>>; 2],
+    /// The second table is for selective rounds, whose trees have another shape. An archetype has few labels with choices,
+    /// so a scan costs less than hashing the label.
+    starts: [Vec<(&'static str, Vec<usize>)>; 2],
     /// The label of the current critical section.
     label: &'static str,
     /// `true` during a selective round.
@@ -56,8 +55,8 @@ impl Chooser {
 
     #[inline]
     fn begin_round(&mut self) {
-        match self.starts[usize::from(self.is_selective)].get(self.label) {
-            Some(start) => self.start.clone_from(start),
+        match self.starts[usize::from(self.is_selective)].iter().find(|(label, _)| *label == self.label) {
+            Some((_, start)) => self.start.clone_from(start),
             None => self.start.clear(),
         }
         self.plan.clone_from(&self.start);
@@ -168,7 +167,12 @@ impl Chooser {
         if self.trace.is_empty() || self.is_forced {
             return;
         }
-        let next = self.starts[usize::from(self.is_selective)].entry(label).or_default();
+        let starts = &mut self.starts[usize::from(self.is_selective)];
+        let at = starts.iter().position(|(known, _)| *known == label).unwrap_or(starts.len());
+        if at == starts.len() {
+            starts.push((label, Vec::new()));
+        }
+        let next = &mut starts[at].1;
         if !successor(&self.trace, next) {
             next.clear();
         }

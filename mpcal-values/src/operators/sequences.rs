@@ -49,13 +49,16 @@ pub fn sub_seq<T: Data>(s: &Seq<T>, from: i64, to: i64) -> Eval<Seq<T>> {
 
 /// Evaluates `SelectSeq(s, test)`: the items that satisfy `test`, in their original order.
 pub fn select_seq<T: Data>(s: &Seq<T>, mut test: impl FnMut(&T) -> Eval<bool>) -> Eval<Seq<T>> {
-    let mut kept = Seq::new();
-    for item in s.iter() {
-        if test(item)? {
-            kept.push(item.clone());
+    // The items before the first rejected one are shared instead of copied.
+    let mut kept: Option<Seq<T>> = None;
+    for (at, item) in s.iter().enumerate() {
+        match (test(item)?, &mut kept) {
+            (true, Some(kept)) => kept.push(item.clone()),
+            (false, None) => kept = Some(if at == 0 { Seq::new() } else { s.part(0, at) }),
+            (true, None) | (false, Some(_)) => {}
         }
     }
-    Ok(kept)
+    Ok(kept.unwrap_or_else(|| s.clone()))
 }
 
 /// Evaluates `SortSeq(s, less)`. Uses insertion sort as TLC does: each item moves left while it is less than its
@@ -174,7 +177,7 @@ pub fn seq_function<V: Data>(set: &Set<i64>, mut value: impl FnMut(&i64) -> Eval
 /// Evaluates `key :> value`: the function with a single entry.
 #[must_use]
 pub fn single<K: Data, V: Data>(key: &K, value: &V) -> Function<K, V> {
-    std::iter::once((key.clone(), value.clone())).collect()
+    Function::unit(key.clone(), value.clone())
 }
 
 /// Evaluates `key :> value @@ f` by inserting the entry into `f`.

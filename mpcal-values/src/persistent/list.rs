@@ -22,12 +22,9 @@ const OVERFLOW_LIMIT: usize = 8;
 #[derive(Clone)]
 pub struct List<T> {
     chunks: Chunks,
-    /// The number of items in the first chunk that are still part of the list.
-    ///
-    /// Removing items from the front of the list only lowers this count, and copies nothing. The removed items stay at
-    /// the start of the chunk.
-    first_len: usize,
-    len: usize,
+    /// [`len`](Self::len) in the high bits, and [`first_len`](Self::first_len) in the low byte. They share a word because
+    /// records with several lists are copied often.
+    lengths: u64,
     items: PhantomData<fn() -> T>,
 }
 
@@ -36,21 +33,44 @@ impl<T: Item> List<T> {
     const CHUNK: usize = capacity::<T>();
 
     pub(crate) fn new() -> Self {
-        Self { chunks: Chunks::new(), first_len: 0, len: 0, items: PhantomData }
+        Self::of(Chunks::new(), 0, 0)
+    }
+
+    fn of(chunks: Chunks, first_len: usize, len: usize) -> Self {
+        let mut list = Self { chunks, lengths: 0, items: PhantomData };
+        list.set_lengths(first_len, len);
+        list
+    }
+
+    pub(crate) fn unit(item: T) -> Self {
+        Self::of(Chunks::One(Chunk::one(item)), 1, 1)
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.len
+        (self.lengths >> 8) as usize
+    }
+
+    /// Returns the number of items in the first chunk that are still part of the list.
+    ///
+    /// Removing items from the front of the list only lowers this count, and copies nothing. The removed items stay at
+    /// the start of the chunk.
+    fn first_len(&self) -> usize {
+        (self.lengths & 0xff) as usize
+    }
+
+    fn set_lengths(&mut self, first_len: usize, len: usize) {
+        debug_assert!(first_len <= Self::CHUNK);
+        self.lengths = (len as u64) << 8 | first_len as u64;
     }
 
     /// Returns a key that identifies the list by its location in memory, for use in a [`crate::Address`]. Two live
     /// lists with the same key are equal.
     pub(crate) fn address(&self) -> [usize; 3] {
-        [self.chunks.address(), self.first_len, self.len]
+        [self.chunks.address(), self.first_len(), self.len()]
     }
 
     pub(crate) fn iter(&self) -> Iter<'_, T> {
-        Iter::new(self.first_items(), &self.chunks, self.len)
+        Iter::new(self.first_items(), &self.chunks, self.len())
     }
 
     /// Returns the items of the first chunk, without those that were removed from the front of the list. Removed items
@@ -59,17 +79,18 @@ impl<T: Item> List<T> {
     fn first_items(&self) -> &[T] {
         self.chunks.get(0).map_or(&[], |chunk| {
             let items = chunk.items();
-            &items[items.len() - self.first_len..]
+            &items[items.len() - self.first_len()..]
         })
     }
 
     #[inline]
     pub(crate) fn get(&self, at: usize) -> Option<&T> {
-        match at.checked_sub(self.first_len) {
+        match at.checked_sub(self.first_len()) {
             None => self.first_items().get(at),
             Some(offset) => {
-                let (chunk, at) = self.locate(offset)?;
-                self.chunks.get(chunk)?.items().get(at)
+                let (chunk, at) = (1 + offset / Self::CHUNK, offset % Self::CHUNK);
+                let items = self.chunks.get(chunk)?.items();
+                items.get(at).or_else(|| self.chunks.get(chunk + 1)?.items().get(at - items.len()))
             }
         }
     }
@@ -96,12 +117,13 @@ impl<T: Item> List<T> {
 
     #[inline]
     pub(crate) fn get_mut(&mut self, at: usize) -> Option<&mut T> {
-        let Some(offset) = at.checked_sub(self.first_len) else {
-            let items = self.chunks.get_mut(0)?.slice_mut(self.first_len);
-            let skipped = items.len() - self.first_len;
+        let Some(offset) = at.checked_sub(self.first_len()) else {
+            let first_len = self.first_len();
+            let items = self.chunks.get_mut(0)?.slice_mut(first_len);
+            let skipped = items.len() - first_len;
             return items.get_mut(skipped + at);
         };
-        if at >= self.len {
+        if at >= self.len() {
             return None;
         }
         let (chunk, at) = self.locate(offset)?;
@@ -109,14 +131,14 @@ impl<T: Item> List<T> {
     }
 
     pub(crate) fn push_back(&mut self, item: T) {
-        self.len += 1;
-        let (count, has_overflow) = (self.chunks.len(), self.has_overflow());
-        let used = if count == 1 { self.first_len } else { Self::CHUNK };
-        let Some(last) = count.checked_sub(1).and_then(|last| self.chunks.get_mut(last)) else {
-            self.chunks.insert(0, Chunk::one(item));
-            self.first_len = 1;
+        if self.len() == 0 {
+            *self = Self::unit(item);
             return;
-        };
+        }
+        self.set_lengths(self.first_len(), self.len() + 1);
+        let (count, has_overflow) = (self.chunks.len(), self.has_overflow());
+        let used = if count == 1 { self.first_len() } else { Self::CHUNK };
+        let Some(last) = self.chunks.get_mut(count - 1) else { return };
         let length = last.items::<T>().len().min(used);
         let starts_chunk = if count == 1 {
             // A full chunk that consists mostly of removed items is compacted below instead.
@@ -137,7 +159,7 @@ impl<T: Item> List<T> {
         }
         items.push(item);
         if count == 1 {
-            self.first_len += 1;
+            self.set_lengths(self.len(), self.len());
         } else if has_overflow {
             self.merge_overflow();
         }
@@ -165,18 +187,17 @@ impl<T: Item> List<T> {
 
     /// Removes the first `count` items. `count` must not exceed the length.
     pub(crate) fn skip(&mut self, count: usize) {
-        if count == self.len {
+        if count == self.len() {
             *self = Self::new();
             return;
         }
-        self.len -= count;
-        let Some(offset) = count.checked_sub(self.first_len) else {
-            self.first_len -= count;
-            return;
+        let len = self.len() - count;
+        let Some(offset) = count.checked_sub(self.first_len()) else {
+            return self.set_lengths(self.first_len() - count, len);
         };
         let Some((chunk, at)) = self.locate(offset) else { return };
         self.chunks.retain_range(chunk, self.chunks.len());
-        self.first_len = self.chunks.get(0).map_or(0, |chunk| chunk.items::<T>().len() - at);
+        self.set_lengths(self.chunks.get(0).map_or(0, |chunk| chunk.items::<T>().len() - at), len);
     }
 
     /// Keeps only the first `len` items. `len` must not exceed the length.
@@ -185,26 +206,26 @@ impl<T: Item> List<T> {
             *self = Self::new();
             return;
         }
-        self.len = len;
+        let first_len = self.first_len();
         // Locate the last remaining item. `None` means that it is in the first chunk.
-        let location = len.checked_sub(self.first_len + 1).and_then(|offset| self.locate(offset));
+        let location = len.checked_sub(first_len + 1).and_then(|offset| self.locate(offset));
         let count = location.map_or(1, |(chunk, _)| chunk + 1);
         self.chunks.retain_range(0, count);
         let Some(last) = self.chunks.get_mut(count - 1) else { return };
         let items = last.items::<T>();
         let kept = match location {
-            None => &items[items.len() - self.first_len..][..len],
+            None => &items[items.len() - first_len..][..len],
             Some((_, at)) => &items[..=at],
         };
         if kept.len() < items.len() {
             *last = Chunk::new(kept.to_vec());
         }
-        self.first_len = self.first_len.min(len);
+        self.set_lengths(first_len.min(len), len);
     }
 
     /// Appends the items of `other`, in time linear in the length of the shorter list.
     pub(crate) fn append(&mut self, other: &Self) {
-        if self.len >= other.len {
+        if self.len() >= other.len() {
             for item in other.iter() {
                 self.push_back(item.clone());
             }
@@ -212,21 +233,21 @@ impl<T: Item> List<T> {
         }
         // Share the chunks of `other`, and prepend this list together with the first chunk of `other`. The prefix is
         // split into chunks from the back, so that only the new first chunk is partial.
-        let mut front = Vec::with_capacity(self.len + other.first_len);
+        let mut front = Vec::with_capacity(self.len() + other.first_len());
         for item in self.iter() {
             front.push(item.clone());
         }
         for item in other.first_items() {
             front.push(item.clone());
         }
-        let len = self.len + other.len;
-        *self = Self { len, ..other.clone() };
+        let len = self.len() + other.len();
+        self.chunks = other.chunks.clone();
         self.chunks.remove(0);
         while front.len() > Self::CHUNK {
             let chunk = front.split_off(front.len() - Self::CHUNK);
             self.chunks.insert(0, Chunk::new(chunk));
         }
-        self.first_len = front.len();
+        self.set_lengths(front.len(), len);
         self.chunks.insert(0, Chunk::new(front));
     }
 }
@@ -248,7 +269,7 @@ impl<T: Item + PartialEq> List<T> {
     /// Compares two lists position by position, up to the length of the shorter one. Returns `true` for each position
     /// at which the items are equal. Items in chunks that both lists share are known to be equal without a comparison.
     pub(crate) fn equal_positions(&self, other: &Self) -> Vec<bool> {
-        let mut equal = Vec::with_capacity(self.len.min(other.len));
+        let mut equal = Vec::with_capacity(self.len().min(other.len()));
         self.zip_slices(other, |ours, theirs| {
             let shared = std::ptr::eq(ours, theirs);
             equal.extend(ours.iter().zip(theirs).map(|(a, b)| shared || a == b));
@@ -280,7 +301,7 @@ impl<T: Item + PartialEq> List<T> {
 
 impl<T: Item + PartialEq> PartialEq for List<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.len == other.len && (self.address() == other.address() || self.common_prefix(other) == self.len)
+        self.len() == other.len() && (self.address() == other.address() || self.common_prefix(other) == self.len())
     }
 }
 
@@ -292,10 +313,8 @@ impl<T: Item> FromIterator<T> for List<T> {
             if chunk.is_empty() {
                 return list;
             }
-            if list.len == 0 {
-                list.first_len = chunk.len();
-            }
-            list.len += chunk.len();
+            let len = list.len() + chunk.len();
+            list.set_lengths(len.min(Self::CHUNK), len);
             list.chunks.insert(list.chunks.len(), Chunk::new(chunk));
         }
     }
@@ -306,9 +325,8 @@ impl<T: Item> From<Vec<T>> for List<T> {
         if items.is_empty() || items.len() > Self::CHUNK {
             return items.into_iter().collect();
         }
-        let (first_len, mut list) = (items.len(), Self::new());
-        list.chunks.insert(0, Chunk::new(items));
-        Self { first_len, len: first_len, ..list }
+        let len = items.len();
+        Self::of(Chunks::One(Chunk::new(items)), len, len)
     }
 }
 

@@ -21,6 +21,10 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
         Self { chunks: Chunks::new(), len: 0, entries: PhantomData }
     }
 
+    pub(crate) fn unit(key: K, payload: P) -> Self {
+        Self { chunks: Chunks::One(Chunk::one((key, payload))), len: 1, entries: PhantomData }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.len
     }

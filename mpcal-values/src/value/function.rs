@@ -79,10 +79,22 @@ impl<K: Data, V: Data> Function<K, V> {
         Self { index: KeyIndex::Dense(0), values: List::new(), dirty: DirtyKeys::UNTRACKED }
     }
 
+    /// Creates the function that maps only `key`, to `value`.
+    pub(crate) fn unit(key: K, value: V) -> Self {
+        let index = match key.ordinal().filter(|n| K::from_ordinal(*n).is_some()) {
+            Some(first) => KeyIndex::Dense(first),
+            None => KeyIndex::Sorted(Sorted::unit(key, 0)),
+        };
+        Self { index, values: List::unit(value), dirty: DirtyKeys::UNTRACKED }
+    }
+
     /// Creates a function from its domain and one value for each key, in key order.
     pub(crate) fn from_domain(domain: &Set<K>, values: Vec<V>) -> Self {
+        if values.is_empty() {
+            return Self::new();
+        }
         let ordinal = |key: &K| key.ordinal().filter(|n| K::from_ordinal(*n).is_some());
-        let first = domain.iter().next().map_or(Some(0), ordinal);
+        let first = domain.iter().next().and_then(ordinal);
         let is_at = |first: i64, at, key| ordinal(key).and_then(|n| n.checked_sub(first)) == Some(at);
         let index = match first.filter(|first| (0..).zip(domain.iter()).all(|(at, key)| is_at(*first, at, key))) {
             Some(first) => KeyIndex::Dense(first),

@@ -56,25 +56,12 @@ pub trait OpaqueSet<T>: 'static {
 /// assert_eq!(*value, "hello");
 /// assert_eq!(value.clone().as_ptr(), value.as_ptr());
 /// ```
-pub struct Opaque<T, S>(Arc<Element<T>>, PhantomData<fn() -> S>);
-
-struct Element<T> {
-    /// The start of a value's encoding, padded with zeros, or zero for a sample. It decides most comparisons without
-    /// following a pointer.
-    head: [u64; 2],
-    content: Content<T>,
-}
-
-impl<T> Element<T> {
-    fn new(content: Content<T>) -> Self {
-        let mut bytes = [0; 16];
-        if let Content::Value(encoded, _) = &content {
-            let length = encoded.len().min(bytes.len());
-            bytes[..length].copy_from_slice(&encoded[..length]);
-        }
-        let head = u128::from_be_bytes(bytes);
-        Self { head: [(head >> 64) as u64, head as u64], content }
-    }
+pub struct Opaque<T, S> {
+    /// The first bytes of a value's encoding, padded with zeros, or zero for a sample. They decide most comparisons
+    /// without following a pointer, which would usually miss the cache in a large collection.
+    head: u64,
+    content: Arc<Content<T>>,
+    set: PhantomData<fn() -> S>,
 }
 
 enum Content<T> {
@@ -113,7 +100,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// samples of the same name.
     #[must_use]
     pub fn sample(name: &str) -> Self {
-        Self(Arc::new(Element::new(Content::Sample(name.into(), OnceLock::new()))), PhantomData)
+        Self { head: 0, content: Arc::new(Content::Sample(name.into(), OnceLock::new())), set: PhantomData }
     }
 
     /// Returns the Rust value.
@@ -122,7 +109,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// integers, and otherwise a value made of zeros. Returns `None` only if the type accepts none of these.
     #[must_use]
     pub fn try_value(&self) -> Option<&T> {
-        match &self.0.content {
+        match &*self.content {
             Content::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
             Content::Value(_, value) => Some(value),
         }
@@ -132,7 +119,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     #[doc(hidden)]
     #[must_use]
     pub fn sort_key(&self) -> Value {
-        match &self.0.content {
+        match &*self.content {
             Content::Sample(name, _) => Value::Model(name.clone()),
             Content::Value(..) => Value::Model(Str::literal(name::PREFIX)),
         }
@@ -143,7 +130,9 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
             return Err(Self::invalid("the value was encoded from another type"));
         }
         let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
-        Ok(Self(Arc::new(Element::new(Content::Value(encoded, value))), PhantomData))
+        let mut head = [0; 8];
+        head.iter_mut().zip(&encoded).for_each(|(to, byte)| *to = *byte);
+        Ok(Self { head: u64::from_be_bytes(head), content: Arc::new(Content::Value(encoded, value)), set: PhantomData })
     }
 
     fn checked_sample(name: &str) -> Eval<Self> {
@@ -176,7 +165,7 @@ pub enum Format {
 impl<T, S> Opaque<T, S> {
     /// Returns a key that sorts like the element's name as a model value.
     fn key(&self) -> (bool, &[u8]) {
-        match &self.0.content {
+        match &*self.content {
             Content::Sample(name, _) => (false, name.as_bytes()),
             Content::Value(encoded, _) => (true, encoded),
         }
@@ -206,13 +195,13 @@ impl<T, S: OpaqueSet<T>> Deref for Opaque<T, S> {
 
 impl<T, S> Clone for Opaque<T, S> {
     fn clone(&self) -> Self {
-        Self(self.0.clone(), PhantomData)
+        Self { head: self.head, content: self.content.clone(), set: PhantomData }
     }
 }
 
 impl<T, S> PartialEq for Opaque<T, S> {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0.head == other.0.head && self.key() == other.key()
+        self.head == other.head && (Arc::ptr_eq(&self.content, &other.content) || self.key() == other.key())
     }
 }
 
@@ -227,8 +216,10 @@ impl<T, S> PartialOrd for Opaque<T, S> {
 impl<T, S> Ord for Opaque<T, S> {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let head = |element: &Self| (element.0.head[0], element.0.head[1]);
-        head(self).cmp(&head(other)).then_with(|| self.key().cmp(&other.key()))
+        self.head.cmp(&other.head).then_with(|| match Arc::ptr_eq(&self.content, &other.content) {
+            true => Ordering::Equal,
+            false => self.key().cmp(&other.key()),
+        })
     }
 }
 
@@ -240,7 +231,7 @@ impl<T, S> Hash for Opaque<T, S> {
 
 impl<T: Debug, S> Debug for Opaque<T, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0.content {
+        match &*self.content {
             Content::Sample(name, _) => f.write_str(name),
             Content::Value(_, value) => value.fmt(f),
         }
@@ -249,7 +240,7 @@ impl<T: Debug, S> Debug for Opaque<T, S> {
 
 impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
-        match &self.0.content {
+        match &*self.content {
             _ if serializer.is_human_readable() && self.try_value().is_some() => {
                 S::Codec::serialize(&**self, serializer)
             }
@@ -276,7 +267,7 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
 
 impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     fn to_value(&self) -> Value {
-        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &self.0.content {
+        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &*self.content {
             Content::Sample(name, _) => Value::Model(name.clone()),
             Content::Value(encoded, _) => Value::Model(Self::parts(encoded).name()),
         })

@@ -3,7 +3,10 @@
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
+use std::sync::Arc;
 
+use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::changes::{new_mark, Change, Changes, Parts};
@@ -30,17 +33,17 @@ use crate::{fail, Data, Eval, EvalError};
 #[derive(Clone)]
 pub struct Seq<T: Data> {
     items: List<T>,
-    origin: Origin,
+    /// `None` if changes are not tracked, as for most sequences. The indirection keeps those small.
+    origin: Option<Arc<Origin>>,
 }
 
 /// A record of how a sequence relates to an earlier version of itself. It lets a diff skip the unchanged items.
 ///
 /// The earlier version, called the *baseline*, is the sequence as it was at the last call of [`Seq::mark`]. The current
 /// sequence starts with `baseline[dropped..dropped + kept]`.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 struct Origin {
-    /// The id of the earlier version of the sequence that `dropped` and `kept` refer to. It is 0 if changes are not
-    /// tracked.
+    /// The id of the earlier version of the sequence that `dropped` and `kept` refer to.
     mark: u64,
     dropped: usize,
     kept: usize,
@@ -175,7 +178,7 @@ impl<T: Data> Seq<T> {
     pub fn at_mut(&mut self, index: i64) -> Eval<&mut T> {
         let length = self.items.len();
         let at = usize::try_from(index).ok().and_then(|i| i.checked_sub(1));
-        self.origin.kept = self.origin.kept.min(at.unwrap_or(0));
+        self.track_part(0, at.unwrap_or(0));
         at.and_then(|at| self.items.get_mut(at))
             .ok_or_else(|| EvalError(format!("index {index} is outside 1..{length}")))
     }
@@ -192,7 +195,7 @@ impl<T: Data> Seq<T> {
 
     /// Removes and returns the first item, or returns `None` if the sequence is empty.
     pub fn pop_front(&mut self) -> Option<T> {
-        self.origin = self.origin.part(1, self.items.len());
+        self.track_part(1, self.items.len());
         let head = self.items.get(0)?.clone();
         self.items.skip(1);
         Some(head)
@@ -206,6 +209,9 @@ impl<T: Data> Seq<T> {
     pub fn part(&self, from: usize, to: usize) -> Self {
         let len = self.len();
         assert!(from <= to && to <= len, "the range {from}..{to} is invalid for a sequence of length {len}");
+        if to - from == len {
+            return self.clone();
+        }
         let mut items = self.items.clone();
         // Cutting off the larger part first leaves little for the second cut.
         if from > len - to {
@@ -215,7 +221,14 @@ impl<T: Data> Seq<T> {
             items.truncate(to);
             items.skip(from);
         }
-        Self { items, origin: self.origin.part(from, to) }
+        Self { items, origin: self.origin.as_ref().map(|origin| Arc::new(origin.part(from, to))) }
+    }
+
+    /// Notes that only the items in the range `from..to` stay intact, and that they now start the sequence.
+    fn track_part(&mut self, from: usize, to: usize) {
+        if let Some(origin) = &mut self.origin {
+            *Arc::make_mut(origin) = origin.part(from, to);
+        }
     }
 
     /// Starts tracking changes, so that a later diff against the current contents is cheap.
@@ -223,9 +236,8 @@ impl<T: Data> Seq<T> {
     /// As the sequence is modified, it records which range of the current items is still intact. The diff then does not
     /// have to compare those items.
     pub fn mark(&mut self) {
-        let Origin { mark, dropped, kept } = self.origin;
-        if mark == 0 || dropped > 0 || kept != self.items.len() {
-            self.origin = Origin { mark: new_mark(), dropped: 0, kept: self.items.len() };
+        if self.origin.as_ref().is_none_or(|origin| origin.dropped > 0 || origin.kept != self.items.len()) {
+            self.origin = Some(Arc::new(Origin { mark: new_mark(), dropped: 0, kept: self.items.len() }));
         }
     }
 }
@@ -275,12 +287,11 @@ impl<T: Data> Seq<T> {
     /// `kept` is the length of the common prefix.
     #[must_use]
     pub fn retained_in(&self, other: &Self) -> (usize, usize) {
-        let (ours, theirs) = (self.origin, other.origin);
-        if ours.mark != 0 && ours.mark == theirs.mark && ours.dropped == 0 {
-            let kept = ours.kept.saturating_sub(theirs.dropped).min(theirs.kept);
-            (theirs.dropped.min(self.len()), kept)
-        } else {
-            (0, self.common_prefix(other))
+        match (&self.origin, &other.origin) {
+            (Some(ours), Some(theirs)) if ours.mark == theirs.mark && ours.dropped == 0 => {
+                (theirs.dropped.min(self.len()), ours.kept.saturating_sub(theirs.dropped).min(theirs.kept))
+            }
+            _ => (0, self.common_prefix(other)),
         }
     }
 
@@ -294,7 +305,7 @@ impl<T: Data> Seq<T> {
 
 impl<T: Data> From<List<T>> for Seq<T> {
     fn from(items: List<T>) -> Self {
-        Self { items, origin: Origin::default() }
+        Self { items, origin: None }
     }
 }
 
@@ -324,7 +335,26 @@ impl<T: Data> Serialize for Seq<T> {
 impl<'de, T: Data> Deserialize<'de> for Seq<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         crate::value::schema::probe::answer_probe::<Self, D>()?;
-        Vec::<T>::deserialize(deserializer).map(|items| items.into_iter().collect())
+        deserializer.deserialize_seq(SeqVisitor(PhantomData))
+    }
+}
+
+/// The serde visitor that builds a [`Seq`].
+struct SeqVisitor<T>(PhantomData<fn() -> T>);
+
+impl<'de, T: Data> Visitor<'de> for SeqVisitor<T> {
+    type Value = Seq<T>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a sequence")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Seq<T>, A::Error> {
+        let mut sequence = Seq::new();
+        while let Some(item) = items.next_element()? {
+            sequence.push(item);
+        }
+        Ok(sequence)
     }
 }
 
@@ -361,7 +391,11 @@ impl<T: Data> fmt::Debug for Seq<T> {
 
 impl<T: Data, const N: usize> From<[T; N]> for Seq<T> {
     fn from(items: [T; N]) -> Self {
-        items.into_iter().collect()
+        let mut items = items.into_iter();
+        match N {
+            1 => items.next().map(|item| List::unit(item).into()).unwrap_or_default(),
+            _ => items.collect(),
+        }
     }
 }
 
