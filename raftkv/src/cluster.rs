@@ -96,16 +96,16 @@ impl Server {
         let (settings, constants) = (&all.consensus, Arc::new(constants));
         constants.check_production()?;
         check_timeouts(settings)?;
-        let data = DataDirectory::open(settings, &constants)?;
+        let mut data = DataDirectory::open(settings, &constants)?;
         let listener = listen(&settings.listen_peers, settings).await?;
         let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
         let (id, own) = identify(settings, &data, &port).await?;
         let origin = data.origin(id, settings, &constants)?;
 
-        let (stored, none) = (data.snapshot.load(), constants.no_configuration()?);
-        let base = if stored.configuration == none { &origin.0.configuration } else { &stored.configuration };
-        let last = constants.newest(base, &data.log.load())?;
+        let (stored, none) = (data.raft_log.load(), constants.no_configuration()?);
+        let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
+        let last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
         check_owner(settings, &own, last.members.get(&id))?;
         port.update(&last);
         let is_alone = last.voters.iter().eq([&id]);
@@ -125,8 +125,7 @@ impl Server {
         let parts = HandleParts {
             leases: std::sync::OnceLock::new(),
             vote: data.vote.clone(),
-            log: data.log.clone(),
-            snapshot: data.snapshot.clone(),
+            raft_log: data.raft_log.clone(),
             configuration: configuration.clone(),
             published: publisher.published.clone(),
             sessions: sessions.clone(),
@@ -170,6 +169,7 @@ impl Server {
         }
         let _etcd = EtcdGateway::start(all, handle.clone()).await?;
 
+        data.finish_migration().await?;
         let parameters = ServerParameters {
             inbox,
             send,
@@ -190,8 +190,8 @@ impl Server {
             identity: data.identity,
             term: data.term,
             vote: data.vote,
-            log: data.log,
-            snapshot: data.snapshot,
+            log: data.raft_log.log(),
+            snapshot: data.raft_log.snapshot(),
             held: data.held,
             leader,
             configuration,
@@ -328,7 +328,7 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
 /// The heartbeat is skipped while the log grows or has unapplied entries, because replication also carries the commit
 /// index, and applying those entries triggers the next check.
 async fn trigger_early_heartbeats(server: Handle, beat: InputSender<bool>) {
-    let last_index = || server.parts.snapshot.load().from + server.parts.log.load().len() as i64;
+    let last_index = || server.parts.raft_log.load().last();
     let (mut leader_version, mut machine_version) = (0, 0);
     loop {
         while server.leader() != Some(server.id) {

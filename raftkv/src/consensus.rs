@@ -13,6 +13,7 @@ pub(crate) mod orders;
 pub(crate) mod pacemaker;
 pub(crate) mod peers;
 pub(crate) mod progress;
+pub(crate) mod raft_log;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 pub(crate) mod timer;

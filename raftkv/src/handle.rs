@@ -5,7 +5,7 @@ pub(crate) mod leases;
 
 use std::sync::{Arc, OnceLock};
 
-use mpcal_runtime::resource::{Durable, DurableLog, InputSender, Shared};
+use mpcal_runtime::resource::{Durable, InputSender, Shared};
 use mpcal_runtime::value::Seq;
 use tokio::sync::mpsc;
 
@@ -15,6 +15,7 @@ use crate::compat::to_released;
 use crate::consensus::members::{self, Member};
 use crate::consensus::peers::PeerPort;
 use crate::consensus::progress::Published;
+use crate::consensus::raft_log::RaftLog;
 use crate::consensus::sessions::Sessions;
 use crate::model;
 use crate::raft::{Command, Configuration, Entry, Machine, Order, Outcome, Snapshot, NOBODY};
@@ -42,8 +43,7 @@ pub struct Handle {
 /// The rarely used parts of a [`Handle`], which are shared to keep a clone cheap.
 pub(crate) struct HandleParts {
     pub vote: Durable<i64>,
-    pub log: DurableLog<Entry>,
-    pub snapshot: Durable<Snapshot>,
+    pub raft_log: RaftLog,
     /// The last configuration in the log, which may not be committed.
     pub configuration: Shared<Configuration>,
     pub published: Published,
@@ -153,10 +153,11 @@ impl Handle {
         &self.machine
     }
 
-    /// Returns the server's snapshot and log. The two are not read atomically, and may not be durable yet.
+    /// Returns the server's snapshot and log. They may not be durable yet.
     #[must_use]
     pub fn entries(&self) -> (Snapshot, Seq<Entry>) {
-        (self.parts.snapshot.load(), self.parts.log.load())
+        let contents = self.parts.raft_log.load();
+        (contents.snapshot.clone(), contents.log.clone())
     }
 
     /// Returns [`state_machine`](Self::state_machine) with the types of [`model`].
@@ -185,14 +186,14 @@ impl Handle {
     /// Its members are the voters, and the servers that were added as voters and have not been started yet.
     #[must_use]
     pub fn status(&self) -> Status {
-        let ((snapshot, log), configuration) = (self.entries(), self.parts.configuration.load());
+        let (contents, configuration) = (self.parts.raft_log.load(), self.parts.configuration.load());
         let awaited = configuration.members.iter().filter(|(_, member)| member.promotes && member.disk == 0);
         Status {
             server: self.id,
             leader: self.leader(),
             term: self.term(),
-            last: snapshot.from + log.len() as i64,
-            snapshot: snapshot.index,
+            last: contents.last(),
+            snapshot: contents.snapshot.index,
             members: configuration.voters.iter().copied().chain(awaited.map(|(id, _)| id)).collect(),
         }
     }

@@ -1,16 +1,20 @@
 //! A server's data directory: the model's persistent variables, and the identity that an empty directory receives.
 
+use std::sync::Arc;
+
 use anyhow::{anyhow, ensure, Context, Result};
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host;
-use mpcal_runtime::resource::{Durable, DurableLog};
+use mpcal_runtime::resource::Durable;
 use mpcal_runtime::value::Function;
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
-use super::{forbidden, members, migration};
+use super::migration::{self, ReleasedLog};
+use super::raft_log::RaftLog;
+use super::{forbidden, members};
 use crate::defaults;
-use crate::raft::{self, Beginning, Constants, Entry, Identity, Machine, Snapshot, Store, NOBODY};
+use crate::raft::{self, Beginning, Constants, Identity, Machine, Snapshot, Store, NOBODY};
 use crate::settings::ConsensusSettings;
 
 /// The number that raftkv stores in the header of its write-ahead log.
@@ -24,31 +28,36 @@ pub(crate) struct DataDirectory {
     pub identity: Durable<Identity>,
     pub term: Durable<i64>,
     pub vote: Durable<i64>,
-    pub log: DurableLog<Entry>,
-    pub snapshot: Durable<Snapshot>,
+    pub raft_log: RaftLog,
     pub held: Durable<Function<i64, i64>>,
+    released_log: ReleasedLog,
 }
 
 impl DataDirectory {
     /// Opens the directory, after creating it or migrating the data of an earlier release.
-    pub(crate) fn open(settings: &ConsensusSettings, constants: &Constants) -> Result<Self> {
+    pub(crate) fn open(settings: &ConsensusSettings, constants: &Arc<Constants>) -> Result<Self> {
         let (directory, path) = (&settings.data, settings.data.join("log"));
         host::disk().create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
         let open = || {
             let wal =
                 Wal::open(&path, &WalConfig { schema: SCHEMA, max_waiting: MAX_WAITING, ..WalConfig::default() })?;
-            let (snapshot, log) = migration::open(&wal, settings, constants)?;
+            let released_log = migration::open(&wal, settings, constants)?;
             anyhow::Ok(Self {
                 identity: Durable::new(&wal, "identity", constants.no_identity())?,
                 term: Durable::new(&wal, "term", 0)?,
                 vote: Durable::new(&wal, "vote", NOBODY)?,
                 held: Durable::new(&wal, "held", Function::default())?,
-                log,
-                snapshot,
+                raft_log: RaftLog::open(&wal, constants, released_log.contents())?,
+                released_log,
                 wal,
             })
         };
         open().with_context(|| format!("cannot open {}", path.display()))
+    }
+
+    /// Completes the migration of an earlier release's data, if any. That release cannot open the directory afterwards.
+    pub(crate) async fn finish_migration(&mut self) -> Result<()> {
+        self.released_log.move_to(&self.raft_log).await
     }
 
     /// Returns `true` if the directory has been used by a release that gave it no identity.
@@ -114,7 +123,7 @@ impl MappingMacro for Origin {
 /// # Errors
 /// Fails if the directory already holds a server's data or cannot be written, or if the settings are invalid.
 pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -> Result<()> {
-    let (constants, server) = (defaults::server_constants(settings, None), settings.id_of(settings.own()?));
+    let (constants, server) = (Arc::new(defaults::server_constants(settings, None)), settings.id_of(settings.own()?));
     let mut configuration = settings.initial_configuration()?;
     let mut names: Vec<_> = settings.initial_cluster.iter().map(|member| member.name.as_str()).collect();
     names.sort_unstable();
@@ -130,7 +139,7 @@ pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -
     let written = commit(|section| {
         directory.identity.write(section, &(), identity.clone())?;
         directory.term.write(section, &(), 1)?;
-        directory.snapshot.write(section, &(), snapshot.clone())
+        directory.raft_log.snapshot().write(section, &(), snapshot.clone())
     });
     written.await.map_err(|error| anyhow!("cannot write to {}: {error:?}", settings.data.display()))?;
     Ok(directory.wal.close().await?)

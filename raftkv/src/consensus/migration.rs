@@ -1,4 +1,4 @@
-//! The conversion of a log and a snapshot that were written with the model of commit b166118.
+//! The conversion of a log and a snapshot that were written with the model of commit b166118, as two resources.
 //!
 //! Each server converts its own directory, and equal entries must convert alike. So a converted entry has no size and
 //! no origin, each member's disk has the member's id as its identity, and the cluster has no identity until its next
@@ -6,24 +6,51 @@
 
 use std::hash::Hasher;
 
-use anyhow::Result;
+use anyhow::{anyhow, Result};
+use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::{Durable, DurableLog};
 use mpcal_runtime::value::{Seq, Set};
 use mpcal_runtime::wal::Wal;
+use mpcal_runtime::MappingMacro;
 
 use super::members::Details;
+use super::raft_log::{Contents, RaftLog};
 use crate::compat::to_current;
 use crate::fnv::Fnv;
 use crate::model;
 use crate::raft::{Beginning, Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
 use crate::settings::ConsensusSettings;
 
-/// Opens the snapshot and the log in `wal`, and converts them if necessary.
-pub(super) fn open(
-    wal: &Wal,
-    settings: &ConsensusSettings,
-    constants: &Constants,
-) -> Result<(Durable<Snapshot>, DurableLog<Entry>)> {
+/// The resources in which an earlier release stored the snapshot and the log.
+pub(super) struct ReleasedLog {
+    snapshot: Durable<Snapshot>,
+    log: DurableLog<Entry>,
+    no_snapshot: Snapshot,
+}
+
+impl ReleasedLog {
+    /// Returns the converted contents, which are empty in a new directory and after [`move_to`](Self::move_to).
+    pub(super) fn contents(&self) -> Contents {
+        Contents { snapshot: self.snapshot.load(), log: self.log.load() }
+    }
+
+    /// Stores `raft_log`, which was opened with these contents, and empties these resources in the same record.
+    pub(super) async fn move_to(&mut self, raft_log: &RaftLog) -> Result<()> {
+        let contents = self.contents();
+        if contents.last() == 0 && contents.snapshot.configuration == self.no_snapshot.configuration {
+            return Ok(());
+        }
+        let moved = commit(|section| {
+            raft_log.edit(section)?;
+            self.snapshot.write(section, &(), self.no_snapshot.clone())?;
+            self.log.write(section, &(), Seq::new())
+        });
+        moved.await.map_err(|error| anyhow!("cannot convert the log of an earlier release: {error:?}"))
+    }
+}
+
+/// Opens the resources of an earlier release in `wal`, and converts their contents.
+pub(super) fn open(wal: &Wal, settings: &ConsensusSettings, constants: &Constants) -> Result<ReleasedLog> {
     let (file, history) = (settings.clone(), constants.history);
     wal.migrate("snapshot", 1, move |old: model::Snapshot| {
         let (machine, configuration) =
@@ -50,7 +77,7 @@ pub(super) fn open(
         });
         Ok(convert.collect::<Seq<Entry>>())
     })?;
-    Ok((snapshot, DurableLog::new(wal, "log")?))
+    Ok(ReleasedLog { snapshot, log: DurableLog::new(wal, "log")?, no_snapshot: constants.no_snapshot()? })
 }
 
 /// Returns the identity and the initial configuration of the converted directory of server `id`.
