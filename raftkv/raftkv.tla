@@ -1120,13 +1120,11 @@ ReadFor(machine, index, request) ==
         } or {
           \* Apply a batch of committed entries, and answer this server's clients. The leader tells the other origins.
           await applied < commit;
-          with (all = log \o fresh;
+          with (all = IF commit <= Last(snapshot, log) THEN log ELSE log \o fresh;
                 done = Entries(snapshot, all, applied + 1, BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes));
                 before = settled;
                 served = SelectSeq(done, LAMBDA entry : entry.origin = self)) {
-            \* The two machines are equal if the indices are. The stored one tracks its changes, which spares the next
-            \* snapshot a comparison of the whole store.
-            machine := CarryOutAll(IF applied = snapshot.index THEN snapshot.machine ELSE machine, applied + 1, done);
+            machine := CarryOutAll(machine, applied + 1, done);
             applied := applied + Len(done);
             settled := Newest(before, done);
             mark := [index |-> applied, term |-> done[Len(done)].term, commit |-> commit];
@@ -1158,8 +1156,8 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
-          \* written in one record, which delays all requests behind it.
+          \* Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
+          \* memory.
           await applied <= Last(snapshot, log);
           with (end = EndAt(snapshot, log, applied)) {
             await applied - snapshot.from > 2 * Keep \/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 64;
@@ -2734,17 +2732,13 @@ ReadFor(machine, index, request) ==
                                handing |-> handing, heir |-> heir, active |-> active, silent |-> silent,
                                match |-> match, heard |-> heard, resent |-> resent, role |-> role, leader |-> leader,
                                reads |-> reads, fates |-> fates]
-                       all == log \o fresh
+                       all == IF commit <= Last(snapshot, log) THEN log ELSE log \o fresh
                        done == Entries(snapshot, all, applied + 1,
                                        BatchEnd(snapshot, all, applied, commit, Batch, BatchBytes))
                        before == settled
                        served == SelectSeq(done, LAMBDA entry : entry.origin = self)
-                       \* The two machines are equal if the indices are. The stored one tracks its changes, which spares
-                       \* the next snapshot a comparison of the whole store.
                        state == [old EXCEPT
-                                  !.machine = CarryOutAll(IF applied = snapshot.index THEN snapshot.machine
-                                                          ELSE machine,
-                                                          applied + 1, done),
+                                  !.machine = CarryOutAll(machine, applied + 1, done),
                                   !.applied = applied + Len(done),
                                   !.settled = Newest(before, done)]
                        \* Write mark via Marked
@@ -2822,8 +2816,8 @@ ReadFor(machine, index, request) ==
             };
           };
         } or {
-          \* Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
-          \* written in one record, which delays all requests behind it.
+          \* Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
+          \* memory.
           await applied <= Last(snapshot, log);
           with (end2 = EndAt(snapshot, log, applied)) {
             await applied - snapshot.from > 2 * Keep \/ end2 - EndAt(snapshot, log, snapshot.index) > KeepBytes \div 64;

@@ -223,10 +223,9 @@ Failure(store, actions, guards, size) ==
      ELSE Obstacle(store, actions[CHOOSE i \in all : ~IsFine(i) /\ \A earlier \in 1..(i - 1) : IsFine(earlier)])
 
 -----------------------------------------------------------------------------
-\* The current contents of the keys that `action` reads or changes.
+\* The current contents of the keys that `action` reads or deletes.
 Found(store, action) ==
-  CASE action.op = Put -> Selected(store.keys, action.key, action.key)
-    [] action.op \in {Delete, Get} -> Selected(store.keys, action.from, action.to)
+  CASE action.op \in {Delete, Get} -> Selected(store.keys, action.from, action.to)
     [] action.op \in {Revoke, Expire} -> [key \in store.leases[action.lease].keys |-> store.keys[key]]
     [] OTHER -> Nothing
 
@@ -239,19 +238,17 @@ Written(action, before, revision) ==
       created |-> IF before.version = 0 THEN revision ELSE before.created,
       modified |-> revision]
 
-\* The changes that `action` makes to the keys.
-Changed(action, found, revision) ==
-  CASE action.op = Put ->
-         LET before == Lookup(found, action.key)
-         IN action.key :> [before |-> before, after |-> Written(action, before, revision)]
-    [] action.op \in {Delete, Revoke, Expire} -> [key \in DOMAIN found |-> [before |-> found[key], after |-> Absent]]
-    [] OTHER -> [key \in {} |-> [before |-> Absent, after |-> Absent]]
-
-\* The contents that `action` finds, their size, and its changes. As one record they are evaluated before the store is
-\* updated, so the generated code can update it in place.
+\* The contents that `action` finds, their number and size, and its changes. A put has its contents only if it reports
+\* them. As one record they are evaluated before the store is updated, so the generated code can update it in place.
 Effect(store, action) ==
-  LET found == Found(store, action)
-  IN [found |-> found, size |-> TotalSize(found), changed |-> Changed(action, found, Revision(store) + 1)]
+  IF action.op = Put
+  THEN LET before == Lookup(store.keys, action.key)
+       IN [found |-> IF action.reports /\ before.version > 0 THEN action.key :> before ELSE Nothing,
+           count |-> IF before.version > 0 THEN 1 ELSE 0, size |-> before.size,
+           changed |-> action.key :> [before |-> before, after |-> Written(action, before, Revision(store) + 1)]]
+  ELSE LET found == Found(store, action)
+       IN [found |-> found, count |-> Cardinality(DOMAIN found), size |-> TotalSize(found),
+           changed |-> [key \in IF action.op = Get THEN {} ELSE DOMAIN found |-> [before |-> found[key], after |-> Absent]]]
 
 Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]
 
@@ -350,7 +347,7 @@ Perform(store, progress, action, released) ==
   LET effect == Effect(store, action)
       reports == action.op = Get \/ (action.op \in {Put, Delete} /\ action.reports)
       result == IF action.op \in {Revoke, Expire} THEN NoResult
-                ELSE [count |-> Cardinality(DOMAIN effect.found), found |-> IF reports THEN effect.found ELSE Nothing]
+                ELSE [count |-> effect.count, found |-> IF reports THEN effect.found ELSE Nothing]
   IN [store |-> Applied(store, action, effect, released),
       progress |-> [delta |-> Extended(progress.delta, effect, released),
                     results |-> Append(progress.results, result),
@@ -466,10 +463,13 @@ CarryOut(machine, index, request) ==
            weighed == Weighed(after, index, request, done.outcome.size)
        IN Remember(weighed, index, request.client, [number |-> request.number, outcome |-> done.outcome])
 
-RECURSIVE CarryOutAll(_, _, _)
-CarryOutAll(machine, index, entries) ==
-  IF entries = <<>> THEN machine
-  ELSE CarryOutAll(CarryOut(machine, index, Head(entries).request), index + 1, Tail(entries))
+RECURSIVE CarryOutFrom(_, _, _, _)
+CarryOutFrom(machine, index, entries, i) ==
+  IF i > Len(entries) THEN machine
+  ELSE CarryOutFrom(CarryOut(machine, index, entries[i].request), index + 1, entries, i + 1)
+
+\* Applies `entries`, the first of which is log entry `index`.
+CarryOutAll(machine, index, entries) == CarryOutFrom(machine, index, entries, 1)
 
 -----------------------------------------------------------------------------
 \* The rest of this module serves model checking.

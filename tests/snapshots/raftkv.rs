@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xc880_086d_5f7d_5182);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x0e84_bcda_a8d8_34bb);
     pub use self::opaque_types::*;
     mod opaque_types {
         use ::mpcal_runtime::generated as rt;
@@ -119,27 +119,27 @@ mod model {
     /// A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
     /// first.
     ///
-    /// `SmallContent == 1024`, store.tla:276
+    /// `SmallContent == 1024`, store.tla:273
     pub const SMALL_CONTENT: i64 = 1024;
 
     /// The limits on the number and the size of the revisions in `discarded`.
     ///
-    /// `MaxDiscarded == 4096`, store.tla:291
+    /// `MaxDiscarded == 4096`, store.tla:288
     pub const MAX_DISCARDED: i64 = 4096;
 
-    /// `MaxDiscardedSize == 8388608`, store.tla:292
+    /// `MaxDiscardedSize == 8388608`, store.tla:289
     pub const MAX_DISCARDED_SIZE: i64 = 8388608;
 
-    /// `MaxBulk == 16777216`, store.tla:430
+    /// `MaxBulk == 16777216`, store.tla:427
     pub const MAX_BULK: i64 = 16777216;
 
-    /// `Grace == 256`, store.tla:431
+    /// `Grace == 256`, store.tla:428
     pub const GRACE: i64 = 256;
 
     /// An outcome is large above `SmallOutcome` bytes. Large outcomes lose their results once they exceed `MaxBulk` bytes
     /// together, but not during the next `Grace` log entries, within which the server sends its first reply.
     ///
-    /// `SmallOutcome == 1024`, store.tla:429
+    /// `SmallOutcome == 1024`, store.tla:426
     pub const SMALL_OUTCOME: i64 = 1024;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -613,7 +613,7 @@ mod model {
         /// - `released` marks a log entry that an earlier release wrote. Its effect must equal the conversion of the effect that
         /// it had in that release, because servers migrate snapshots of different positions in the log.
         ///
-        /// `NoCommand`, store.tla:380
+        /// `NoCommand`, store.tla:377
         pub fn no_command(&self) -> Command {
             Command {
                 reads: false,
@@ -802,7 +802,7 @@ mod model {
         /// The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
         /// why it was not applied, the resulting revision, the result of each action, and the size of the results.
         ///
-        /// `NoOutcome`, store.tla:386
+        /// `NoOutcome`, store.tla:383
         pub fn no_outcome(&self) -> Outcome {
             Outcome {
                 met: false,
@@ -1051,7 +1051,7 @@ mod model {
         /// A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
         /// `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
         ///
-        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:457
+        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:454
         pub fn no_request(&self) -> Request {
             Request {
                 client: NOBODY,
@@ -1073,33 +1073,6 @@ mod model {
                     snapshot.end
                 } else {
                     log.at(rt::subtract(index, snapshot.from)?)?.end
-                },
-            )
-        }
-
-        /// The last index of a batch that follows `index`, ends by `last`, and has at most `count` entries and `bytes` bytes.
-        ///
-        /// `BatchEnd`, raftkv.tla:185
-        pub fn batch_end(
-            &self,
-            snapshot: &Snapshot,
-            log: &rt::Seq<Entry>,
-            index: i64,
-            last: i64,
-            count: i64,
-            bytes: i64,
-        ) -> rt::Eval<i64> {
-            Ok(
-                if index < snapshot.from || index >= last {
-                    index
-                } else {
-                    self.within(
-                        snapshot,
-                        log,
-                        rt::add(index, 1)?,
-                        self.min(last, rt::add(index, count)?),
-                        rt::add(self.end_at(snapshot, log, index)?, bytes)?,
-                    )?
                 },
             )
         }
@@ -1363,22 +1336,36 @@ mod model {
             }
         }
 
-        /// `CarryOutAll`, store.tla:470
+        /// Applies `entries`, the first of which is log entry `index`.
+        ///
+        /// `CarryOutAll(machine, index, entries) == CarryOutFrom(machine, index, entries, 1)`, store.tla:472
         pub fn carry_out_all(
             &self,
             machine: Machine,
             index: i64,
             entries: &rt::Seq<Entry>,
         ) -> rt::Eval<Machine> {
-            let _descent = rt::descend("CarryOutAll")?;
+            self.carry_out_from(machine, index, entries, 1)
+        }
+
+        /// `CarryOutFrom`, store.tla:467
+        pub fn carry_out_from(
+            &self,
+            machine: Machine,
+            index: i64,
+            entries: &rt::Seq<Entry>,
+            i: i64,
+        ) -> rt::Eval<Machine> {
+            let _descent = rt::descend("CarryOutFrom")?;
             Ok(
-                if entries.is_empty() {
+                if i > rt::len(entries) {
                     machine
                 } else {
-                    self.carry_out_all(
-                        self.carry_out(machine, index, &rt::head(entries)?.request)?,
+                    self.carry_out_from(
+                        self.carry_out(machine, index, &entries.at(i)?.request)?,
                         rt::add(index, 1)?,
-                        &rt::tail(entries)?,
+                        entries,
+                        rt::add(i, 1)?,
                     )?
                 },
             )
@@ -1386,7 +1373,7 @@ mod model {
 
         /// Applies the request of log entry `index`, unless it is a no-op, a duplicate or possibly from an evicted session.
         ///
-        /// `CarryOut`, store.tla:462
+        /// `CarryOut`, store.tla:459
         pub fn carry_out(
             &self,
             machine: Machine,
@@ -1419,12 +1406,12 @@ mod model {
             )
         }
 
-        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:459
+        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:456
         pub fn is_done(&self, machine: &Machine, request: &Request) -> bool {
             self.session(machine, request.client).number >= request.number
         }
 
-        /// `Session`, store.tla:416
+        /// `Session`, store.tla:413
         pub fn session(&self, machine: &Machine, client: i64) -> Session {
             match machine.younger.get(&client) {
                 Some(tested) => tested.clone(),
@@ -1445,7 +1432,7 @@ mod model {
         /// Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
         /// store before the command.
         ///
-        /// `Run`, store.tla:390
+        /// `Run`, store.tla:387
         pub fn run(&self, store: Store, command: &Command) -> rt::Eval<Done> {
             let met = self
                 .are_met(&self.compared(&store, command)?, &command.conditions)?;
@@ -2038,7 +2025,7 @@ mod model {
             }
         }
 
-        /// `PerformAll`, store.tla:360
+        /// `PerformAll`, store.tla:357
         pub fn perform_all(
             &self,
             store: Store,
@@ -2078,7 +2065,7 @@ mod model {
 
         /// Applies one action. `progress` holds the revision in the making, the results so far and their size.
         ///
-        /// `Perform`, store.tla:349
+        /// `Perform`, store.tla:346
         pub fn perform(
             &self,
             store: Store,
@@ -2096,7 +2083,7 @@ mod model {
                 self.no_result()?
             } else {
                 ActionResult {
-                    count: (effect.found.len() as i64),
+                    count: effect.count,
                     found: if reports { effect.found.clone() } else { self.nothing()? },
                 }
             };
@@ -2114,84 +2101,60 @@ mod model {
             })
         }
 
-        /// The contents that `action` finds, their size, and its changes. As one record they are evaluated before the store is
-        /// updated, so the generated code can update it in place.
+        /// The contents that `action` finds, their number and size, and its changes. A put has its contents only if it reports
+        /// them. As one record they are evaluated before the store is updated, so the generated code can update it in place.
         ///
-        /// `Effect`, store.tla:252
+        /// `Effect`, store.tla:243
         pub fn effect(&self, store: &Store, action: &Action) -> rt::Eval<Effect> {
-            let found = self.found(store, action)?;
-            Ok(Effect {
-                found: found.clone(),
-                size: (self.total_size)(&found)?,
-                changed: {
-                    let action_2 = action;
-                    let found_2 = &found;
-                    let revision = rt::lazy(|| -> rt::Eval<i64> {
-                        rt::add(self.revision(store)?, 1)
-                    });
-                    if action_2.op() == ActionOp::Put {
-                        let before = self.lookup(found_2, action_2.key()?);
-                        rt::single(
-                            action_2.key()?,
+            Ok(
+                if let Action::Put { key: action_key, reports: action_reports, .. } = action {
+                    let before = self.lookup(&store.keys, action_key);
+                    Effect {
+                        found: if *action_reports && before.version > 0 {
+                            rt::single(action_key, &before)
+                        } else {
+                            self.nothing()?
+                        },
+                        count: if before.version > 0 { 1 } else { 0 },
+                        size: before.size,
+                        changed: rt::single(
+                            action_key,
                             &Change {
                                 before: before.clone(),
-                                after: self.written(action_2, &before, revision.clone()?)?,
+                                after: self
+                                    .written(
+                                        action,
+                                        &before,
+                                        rt::add(self.revision(store)?, 1)?,
+                                    )?,
                             },
-                        )
-                    } else if action_2.op() == ActionOp::Delete
-                        || action_2.op() == ActionOp::Revoke
-                        || action_2.op() == ActionOp::Expire
-                    {
-                        rt::function(
-                            &rt::domain(found_2),
+                        ),
+                    }
+                } else {
+                    let found = self.found(store, action)?;
+                    Effect {
+                        found: found.clone(),
+                        count: (found.len() as i64),
+                        size: (self.total_size)(&found)?,
+                        changed: rt::function(
+                            &if let Action::Get { .. } = action {
+                                rt::Set::<Blob>::new()
+                            } else {
+                                rt::domain(&found)
+                            },
                             |key| -> rt::Eval<Change> {
                                 Ok(Change {
-                                    before: found_2.at(key)?.clone(),
+                                    before: found.at(key)?.clone(),
                                     after: self.absent(),
                                 })
                             },
-                        )?
-                    } else {
-                        rt::function(
-                            &rt::Set::<Blob>::new(),
-                            |key| Ok(Change {
-                                before: self.absent(),
-                                after: self.absent(),
-                            }),
-                        )?
+                        )?,
                     }
-                },
-            })
-        }
-
-        /// The current contents of the keys that `action` reads or changes.
-        ///
-        /// `Found`, store.tla:227
-        pub fn found(
-            &self,
-            store: &Store,
-            action: &Action,
-        ) -> rt::Eval<rt::Function<Blob, Content>> {
-            Ok(
-                if action.op() == ActionOp::Put {
-                    self.selected(&store.keys, action.key()?, action.key()?)?
-                } else if action.op() == ActionOp::Delete || action.op() == ActionOp::Get
-                {
-                    self.selected(&store.keys, action.from()?, action.to()?)?
-                } else if action.op() == ActionOp::Revoke
-                    || action.op() == ActionOp::Expire
-                {
-                    rt::function(
-                        &store.leases.at(action.lease()?)?.keys,
-                        |key| -> rt::Eval<Content> { Ok(store.keys.at(key)?.clone()) },
-                    )?
-                } else {
-                    self.nothing()?
                 },
             )
         }
 
-        /// `Written`, store.tla:233
+        /// `Written`, store.tla:232
         pub fn written(
             &self,
             action: &Action,
@@ -2217,9 +2180,33 @@ mod model {
             })
         }
 
+        /// The current contents of the keys that `action` reads or deletes.
+        ///
+        /// `Found`, store.tla:227
+        pub fn found(
+            &self,
+            store: &Store,
+            action: &Action,
+        ) -> rt::Eval<rt::Function<Blob, Content>> {
+            Ok(
+                if action.op() == ActionOp::Delete || action.op() == ActionOp::Get {
+                    self.selected(&store.keys, action.from()?, action.to()?)?
+                } else if action.op() == ActionOp::Revoke
+                    || action.op() == ActionOp::Expire
+                {
+                    rt::function(
+                        &store.leases.at(action.lease()?)?.keys,
+                        |key| -> rt::Eval<Content> { Ok(store.keys.at(key)?.clone()) },
+                    )?
+                } else {
+                    self.nothing()?
+                },
+            )
+        }
+
         /// The result of an action: the number of keys that it found, and their previous contents if it reports them.
         ///
-        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:346
+        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:343
         pub fn no_result(&self) -> rt::Eval<ActionResult> {
             Ok(ActionResult {
                 count: 0,
@@ -2229,7 +2216,7 @@ mod model {
 
         /// The store after `action`.
         ///
-        /// `Applied`, store.tla:312
+        /// `Applied`, store.tla:309
         pub fn applied(
             &self,
             store: Store,
@@ -2322,7 +2309,7 @@ mod model {
             )
         }
 
-        /// `Stored`, store.tla:268
+        /// `Stored`, store.tla:265
         pub fn stored(
             &self,
             store: Store,
@@ -2349,7 +2336,7 @@ mod model {
             })
         }
 
-        /// `Moved`, store.tla:264
+        /// `Moved`, store.tla:261
         pub fn moved(
             &self,
             leases: rt::Function<i64, Lease>,
@@ -2381,7 +2368,7 @@ mod model {
             )
         }
 
-        /// `Detached`, store.tla:258
+        /// `Detached`, store.tla:255
         pub fn detached(
             &self,
             leases: &rt::Function<i64, Lease>,
@@ -2414,7 +2401,7 @@ mod model {
             )
         }
 
-        /// `Removed`, store.tla:278
+        /// `Removed`, store.tla:275
         pub fn removed(&self, store: Store, effect: &Effect) -> rt::Eval<Store> {
             let keys = rt::domain(&effect.found);
             let large = rt::filter(
@@ -2437,7 +2424,7 @@ mod model {
 
         /// Compacts the `count` oldest revisions of the history, at least one.
         ///
-        /// `Forget`, store.tla:302
+        /// `Forget`, store.tla:299
         pub fn forget(
             &self,
             store: Store,
@@ -2485,7 +2472,7 @@ mod model {
             })
         }
 
-        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:288
+        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:285
         pub fn without_past(
             &self,
             step: &rt::Function<Blob, Change>,
@@ -2501,7 +2488,7 @@ mod model {
             )
         }
 
-        /// `Recent`, store.tla:295
+        /// `Recent`, store.tla:292
         pub fn recent(&self, deltas: &rt::Seq<Delta>) -> rt::Eval<rt::Seq<Delta>> {
             let _descent = rt::descend("Recent")?;
             Ok(
@@ -2531,7 +2518,7 @@ mod model {
             )
         }
 
-        /// `HistorySize`, store.tla:284
+        /// `HistorySize`, store.tla:281
         pub fn history_size(
             &self,
             deltas: &rt::Seq<Delta>,
@@ -2559,7 +2546,7 @@ mod model {
         /// The revision `delta` with the changes of one more action. A `released` command has a single step, with each key's
         /// content before the first action and after the last.
         ///
-        /// `Extended`, store.tla:331
+        /// `Extended`, store.tla:328
         pub fn extended(
             &self,
             delta: Delta,
@@ -2615,7 +2602,7 @@ mod model {
 
         /// Trims the history in small batches, which costs less than one revision at a time and keeps each pause short.
         ///
-        /// `Trimmed`, store.tla:367
+        /// `Trimmed`, store.tla:364
         pub fn trimmed(&self, store: Store, released: bool) -> rt::Eval<Store> {
             let excess = rt::subtract(rt::len(&store.history), store.history_limit)?;
             Ok(
@@ -2631,7 +2618,7 @@ mod model {
 
         /// Accounts for an outcome of `size` bytes. Two outcomes can leave for each that arrives, so an excess shrinks.
         ///
-        /// `Weighed`, store.tla:448
+        /// `Weighed`, store.tla:445
         pub fn weighed(
             &self,
             machine: Machine,
@@ -2663,7 +2650,7 @@ mod model {
 
         /// Discards the results of the oldest large outcome, if that is due.
         ///
-        /// `Lightened`, store.tla:439
+        /// `Lightened`, store.tla:436
         pub fn lightened(&self, machine: Machine, index: i64) -> rt::Eval<Machine> {
             Ok(
                 if machine.bulk > MAX_BULK
@@ -2693,7 +2680,7 @@ mod model {
             )
         }
 
-        /// `Stripped`, store.tla:433
+        /// `Stripped`, store.tla:430
         pub fn stripped(
             &self,
             sessions: rt::Function<i64, Session>,
@@ -2716,7 +2703,7 @@ mod model {
             )
         }
 
-        /// `Remember`, store.tla:421
+        /// `Remember`, store.tla:418
         pub fn remember(
             &self,
             machine: Machine,
@@ -2810,7 +2797,7 @@ mod model {
             })
         }
 
-        /// `NewMachine`, store.tla:412
+        /// `NewMachine`, store.tla:409
         pub fn new_machine(&self) -> rt::Eval<Machine> {
             Ok(Machine {
                 store: self.new_store()?,
@@ -2867,7 +2854,7 @@ mod model {
         /// younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
         /// large outcomes from the oldest on, and `bulk` is the sum of their sizes.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:411
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:408
         pub fn no_sessions(&self) -> rt::Eval<rt::Function<i64, Session>> {
             rt::function(
                 &rt::Set::<i64>::new(),
@@ -2878,7 +2865,7 @@ mod model {
             )
         }
 
-        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
+        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
         pub fn without(
             &self,
             f: rt::Function<i64, Lease>,
@@ -2887,7 +2874,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
+        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
         pub fn without2(
             &self,
             f: rt::Function<rt::Str, Meta>,
@@ -2896,7 +2883,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:256
+        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
         pub fn without3(
             &self,
             f: rt::Function<Blob, Content>,
@@ -3699,17 +3686,18 @@ mod model {
     }
     rt::record!(Half { progress = "progress", store = "store" });
 
-    /// A record `[changed, found, size]`.
+    /// A record `[changed, count, found, size]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
     pub struct Effect {
         #[serde(deserialize_with = "rt::field_of::<Effect, _, _>")]
         pub changed: rt::Function<Blob, Change>,
+        pub count: i64,
         pub found: rt::Function<Blob, Content>,
         pub size: i64,
     }
-    rt::record!(Effect { changed = "changed", found = "found", size = "size" });
+    rt::record!(Effect { changed = "changed", count = "count", found = "found", size = "size" });
 
     /// A record `[outcome, store]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -4109,7 +4097,7 @@ mod model {
             Start,
             /// `serve`, raftkv.tla:1035
             Serve,
-            /// `leave`, raftkv.tla:1206
+            /// `leave`, raftkv.tla:1204
             Leave,
             Done,
         }
@@ -4502,7 +4490,7 @@ mod model {
 
             /// Leave time for the last messages and replies to get out.
             ///
-            /// `leave`, raftkv.tla:1206
+            /// `leave`, raftkv.tla:1204
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
@@ -4743,45 +4731,69 @@ mod model {
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 section.wait_for(self.state.applied < self.state.commit)?;
-                let log = self.log.read(section, &())?;
-                let all = rt::concat(&log, &self.state.fresh);
                 let snapshot = self.snapshot.read(section, &())?;
+                let log = self.log.read(section, &())?;
+                let all: rt::Eval<rt::Seq<Entry>> = rt::deferred(|| Ok(
+                    if self.state.commit <= self.constants.last(&snapshot, &log)? {
+                        log.clone()
+                    } else {
+                        rt::concat(&log, &self.state.fresh)
+                    },
+                ));
                 let done = self
                     .constants
                     .entries(
                         &snapshot,
-                        &all,
+                        rt::needed(&all)?,
                         rt::add(self.state.applied, 1)?,
-                        self
-                            .constants
-                            .batch_end(
-                                &snapshot,
-                                &all,
-                                self.state.applied,
-                                self.state.commit,
-                                self.constants.batch,
-                                self.constants.batch_bytes,
-                            )?,
+                        {
+                            let snapshot_2 = &snapshot;
+                            let log_2 = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                                all.clone()
+                            });
+                            let index = self.state.applied;
+                            let last = self.state.commit;
+                            let count = self.constants.batch;
+                            let bytes = self.constants.batch_bytes;
+                            if index < snapshot_2.from || index >= last {
+                                index
+                            } else {
+                                self.constants
+                                    .within(
+                                        snapshot_2,
+                                        rt::needed(&log_2)?,
+                                        rt::add(index, 1)?,
+                                        self.constants.min(last, rt::add(index, count)?),
+                                        rt::add(
+                                            {
+                                                let snapshot = snapshot_2;
+                                                let log = rt::lazy(|| -> rt::Eval<rt::Seq<Entry>> {
+                                                    log_2.clone()
+                                                });
+                                                let index_2 = index;
+                                                if index_2 == snapshot.from {
+                                                    snapshot.end
+                                                } else {
+                                                    rt::needed(&log)?
+                                                        .at(rt::subtract(index_2, snapshot.from)?)?
+                                                        .end
+                                                }
+                                            },
+                                            bytes,
+                                        )?,
+                                    )?
+                            }
+                        },
                     )?;
                 let before = self.settled.read(section, &())?;
                 let served: rt::Eval<rt::Seq<Entry>> = rt::deferred(|| rt::select_seq(
                     &done,
                     |entry| Ok(entry.origin == self.id),
                 ));
-                // The two machines are equal if the indices are. The stored one tracks its changes, which spares the next
-                // snapshot a comparison of the whole store.
                 let machine = self.machine.read(section, &())?;
                 let value = self
                     .constants
-                    .carry_out_all(
-                        if self.state.applied == snapshot.index {
-                            snapshot.machine.clone()
-                        } else {
-                            machine
-                        },
-                        rt::add(self.state.applied, 1)?,
-                        &done,
-                    )?;
+                    .carry_out_all(machine, rt::add(self.state.applied, 1)?, &done)?;
                 self.machine.write(section, &(), value)?;
                 self.state.applied = rt::add(self.state.applied, rt::len(&done))?;
                 let value = self.constants.newest(&before, &done)?;
@@ -4843,7 +4855,7 @@ mod model {
             /// Answer the oldest batch of reads, or return it to its origin, once its round is confirmed and its read index
             /// is applied. A read with round 0 needs no confirmation.
             ///
-            /// A branch of `serve`, raftkv.tla:1144
+            /// A branch of `serve`, raftkv.tla:1142
             fn answer_oldest_batch_of_reads(
                 &mut self,
                 section: &mut rt::Section,
@@ -4898,10 +4910,10 @@ mod model {
                 Ok(Label::Serve)
             }
 
-            /// Take a snapshot and compact the log. This is frequent, because the changes since the last snapshot are
-            /// written in one record, which delays all requests behind it.
+            /// Take a snapshot and compact the log. This is frequent, because an old snapshot keeps replaced values in
+            /// memory.
             ///
-            /// A branch of `serve`, raftkv.tla:1160
+            /// A branch of `serve`, raftkv.tla:1158
             fn take_snapshot_and_compact_log(
                 &mut self,
                 section: &mut rt::Section,
@@ -4969,7 +4981,7 @@ mod model {
 
             /// Handle an operator's request. A follower forwards one that cannot take effect twice.
             ///
-            /// A branch of `serve`, raftkv.tla:1174
+            /// A branch of `serve`, raftkv.tla:1172
             fn handle_operator_request(
                 &mut self,
                 section: &mut rt::Section,
@@ -5002,7 +5014,7 @@ mod model {
 
             /// Transfer leadership to the voter with the longest log.
             ///
-            /// A branch of `serve`, raftkv.tla:1184
+            /// A branch of `serve`, raftkv.tla:1182
             fn transfer_leadership_to_voter(
                 &mut self,
                 section: &mut rt::Section,
@@ -5029,7 +5041,7 @@ mod model {
 
             /// Crash and restart, which resets all volatile state.
             ///
-            /// A branch of `serve`, raftkv.tla:1189
+            /// A branch of `serve`, raftkv.tla:1187
             fn crash_and_restart(
                 &mut self,
                 section: &mut rt::Section,
@@ -5041,7 +5053,7 @@ mod model {
 
             /// Lose the disk, and restart with an empty one or with a copy that lacks the log.
             ///
-            /// A branch of `serve`, raftkv.tla:1193
+            /// A branch of `serve`, raftkv.tla:1191
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
                 section.wait_for(loss)?;
@@ -7191,11 +7203,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `idle`, raftkv.tla:1218
+            /// `idle`, raftkv.tla:1216
             Idle,
-            /// `ask`, raftkv.tla:1224
+            /// `ask`, raftkv.tla:1222
             Ask,
-            /// `answer`, raftkv.tla:1228
+            /// `answer`, raftkv.tla:1226
             Answer,
             Done,
         }
@@ -7205,17 +7217,17 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `number = 0`, raftkv.tla:1215
+            /// `number = 0`, raftkv.tla:1213
             pub number: i64,
-            /// `command`, raftkv.tla:1215
+            /// `command`, raftkv.tla:1213
             pub command: rt::Slot<Command>,
-            /// `again = FALSE`, raftkv.tla:1215
+            /// `again = FALSE`, raftkv.tla:1213
             pub again: bool,
-            /// `seen = 0`, raftkv.tla:1215
+            /// `seen = 0`, raftkv.tla:1213
             pub seen: i64,
-            /// `tried = {}`, raftkv.tla:1215
+            /// `tried = {}`, raftkv.tla:1213
             pub tried: rt::Set<i64>,
-            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1216
+            /// `server = 1 + ((self - NumServers - 1) % NumServers)`, raftkv.tla:1214
             pub server: i64,
         }
 
@@ -7224,7 +7236,7 @@ mod model {
         /// twice. `tried` holds the servers that it has turned to after a timeout, so that each gets its turn. The parameter
         /// `wish` supplies commands, `report` takes results, and `patience` is the retry timer.
         ///
-        /// Archetype `Client`, raftkv.tla:1214
+        /// Archetype `Client`, raftkv.tla:1212
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -7287,7 +7299,7 @@ mod model {
                 })
             }
 
-            /// `idle`, raftkv.tla:1218
+            /// `idle`, raftkv.tla:1216
             //   while (TRUE) {
             //     command := wish;
             //     number := number + 1;
@@ -7304,7 +7316,7 @@ mod model {
                 Ok(Label::Ask)
             }
 
-            /// `ask`, raftkv.tla:1224
+            /// `ask`, raftkv.tla:1222
             //   requests[server] := [client |-> self, number |-> number, seen |-> seen, command |-> command];
             //   patience := TRUE;
             fn ask(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
@@ -7320,7 +7332,7 @@ mod model {
                 Ok(Label::Answer)
             }
 
-            /// `answer`, raftkv.tla:1228
+            /// `answer`, raftkv.tla:1226
             //   either {
             //     with (reply = replies[self]) {
             //       if (reply.number # number) {
@@ -8373,59 +8385,59 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1264
+            /// `network = [to \in Servers |-> [from \in Servers |-> <<>>]]`, raftkv.tla:1262
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Envelope>>>,
             >,
-            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1265
+            /// `requests = [server \in Servers |-> <<>>]`, raftkv.tla:1263
             pub requests: rt::Shared<rt::Function<i64, rt::Seq<Request>>>,
-            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1266
+            /// `replies = [client \in Clients |-> <<>>]`, raftkv.tla:1264
             pub replies: rt::Shared<rt::Function<i64, rt::Seq<ReplyRecord>>>,
-            /// `history = <<>>`, raftkv.tla:1267
+            /// `history = <<>>`, raftkv.tla:1265
             pub history: rt::Shared<rt::Seq<History>>,
-            /// `timeouts = Timeouts`, raftkv.tla:1268
+            /// `timeouts = Timeouts`, raftkv.tla:1266
             pub timeouts: rt::Shared<i64>,
-            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1269
+            /// `promises = [server \in Servers |-> {}]`, raftkv.tla:1267
             pub promises: rt::Shared<rt::Function<i64, rt::Set<i64>>>,
-            /// `heartbeats = Heartbeats`, raftkv.tla:1270
+            /// `heartbeats = Heartbeats`, raftkv.tla:1268
             pub heartbeats: rt::Shared<i64>,
-            /// `impatience = Impatience`, raftkv.tla:1271
+            /// `impatience = Impatience`, raftkv.tla:1269
             pub impatience: rt::Shared<i64>,
-            /// `crashes = Crashes`, raftkv.tla:1272
+            /// `crashes = Crashes`, raftkv.tla:1270
             pub crashes: rt::Shared<i64>,
-            /// `changes = Changes`, raftkv.tla:1273
+            /// `changes = Changes`, raftkv.tla:1271
             pub changes: rt::Shared<i64>,
-            /// `transfers = Transfers`, raftkv.tla:1274
+            /// `transfers = Transfers`, raftkv.tla:1272
             pub transfers: rt::Shared<i64>,
-            /// `checks = Checks`, raftkv.tla:1275
+            /// `checks = Checks`, raftkv.tla:1273
             pub checks: rt::Shared<i64>,
-            /// `losses = Losses`, raftkv.tla:1276
+            /// `losses = Losses`, raftkv.tla:1274
             pub losses: rt::Shared<i64>,
-            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1277
+            /// `origins = [server \in Servers |-> 0]`, raftkv.tla:1275
             pub origins: rt::Shared<rt::Function<i64, i64>>,
-            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1278
+            /// `marks = [server \in Servers |-> NoMark]`, raftkv.tla:1276
             pub marks: rt::Shared<rt::Function<i64, Mark>>,
-            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1279
+            /// `fates = [server \in {} |-> Dismissed]`, raftkv.tla:1277
             pub fates: rt::Shared<rt::Function<i64, rt::Str>>,
-            /// `identity` of `server`, raftkv.tla:1281
+            /// `identity` of `server`, raftkv.tla:1279
             pub identity: rt::OwnVariable<i64, Identity>,
-            /// `term` of `server`, raftkv.tla:1281
+            /// `term` of `server`, raftkv.tla:1279
             pub term: rt::OwnVariable<i64, i64>,
-            /// `vote` of `server`, raftkv.tla:1281
+            /// `vote` of `server`, raftkv.tla:1279
             pub vote: rt::OwnVariable<i64, i64>,
-            /// `log` of `server`, raftkv.tla:1281
+            /// `log` of `server`, raftkv.tla:1279
             pub log: rt::OwnVariable<i64, rt::Seq<Entry>>,
-            /// `snapshot` of `server`, raftkv.tla:1281
+            /// `snapshot` of `server`, raftkv.tla:1279
             pub snapshot: rt::OwnVariable<i64, Snapshot>,
-            /// `held` of `server`, raftkv.tla:1281
+            /// `held` of `server`, raftkv.tla:1279
             pub held: rt::OwnVariable<i64, rt::Function<i64, i64>>,
-            /// `leader` of `server`, raftkv.tla:1281
+            /// `leader` of `server`, raftkv.tla:1279
             pub leader: rt::OwnVariable<i64, i64>,
-            /// `configuration` of `server`, raftkv.tla:1281
+            /// `configuration` of `server`, raftkv.tla:1279
             pub configuration: rt::OwnVariable<i64, Configuration>,
-            /// `settled` of `server`, raftkv.tla:1281
+            /// `settled` of `server`, raftkv.tla:1279
             pub settled: rt::OwnVariable<i64, Configuration>,
-            /// `machine` of `server`, raftkv.tla:1281
+            /// `machine` of `server`, raftkv.tla:1279
             pub machine: rt::OwnVariable<i64, Machine>,
         }
 
