@@ -15,8 +15,11 @@ EXTENDS Integers, Sequences, TLC
 CONSTANTS
   NumServers, NumClients,
   Tries,     \* the number of failed requests for one part after which a client gives up
-  \* For model checking only: the number of downloads, and the number of lost messages and wrong suspicions.
-  Wishes, Faults
+  \* The parts into which files are split.
+  \* @rust: Bytes;
+  Parts,
+  \* For model checking only: two parts, the number of downloads, and the number of lost messages and wrong suspicions.
+  A, B, Wishes, Faults
 
 ASSUME NumServers > 0 /\ NumClients > 0 /\ Tries > 0
 
@@ -28,11 +31,11 @@ NoFile == ""
 AnyVersion == ""
 
 NoVersion == "none"
-NoSuchFile == [version |-> NoVersion, parts |-> <<"">>]
+NoSuchFile == [version |-> NoVersion, parts |-> <<>>]
 
 \* The two versions of the file that are used in model checking.
-Old == [version |-> "old", parts |-> <<"one", "two">>]
-New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
+Old == [version |-> "old", parts |-> <<A, B>>]
+New == [version |-> "new", parts |-> <<B, A, A>>]
 
 (*
 --mpcal LoadBalancer {
@@ -70,8 +73,8 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
           \* A shorter version may lack this part. The client sees the version in the answer and retries.
           answers[question.from] := [
             from |-> self, file |-> question.file, at |-> question.at, version |-> file.version,
-            text |-> IF question.at \in DOMAIN file.parts THEN file.parts[question.at] ELSE "",
-            last |-> question.at = Len(file.parts)
+            parts |-> IF question.at \in DOMAIN file.parts THEN <<file.parts[question.at]>> ELSE <<>>,
+            last |-> question.at >= Len(file.parts)
           ];
         };
       };
@@ -106,7 +109,7 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
                     \* Stay with this server, because the others may have another version.
                     source := answer.from;
                     version := answer.version;
-                    parts := Append(parts, answer.text);
+                    parts := parts \o answer.parts;
                     tries := Tries;
                     if (answer.last) {
                       told := [file |-> file, version |-> version, parts |-> parts];
@@ -235,8 +238,9 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
               \* A shorter version may lack this part. The client sees the version in the answer and retries.
               \* Write answers[question.from] via LossyLink
               with (value = [from |-> self, file |-> question.file, at |-> question.at, version |-> file2.version,
-                             text |-> IF question.at \in DOMAIN file2.parts THEN file2.parts[question.at] ELSE "",
-                             last |-> question.at = Len(file2.parts)]) {
+                             parts |-> IF question.at \in DOMAIN file2.parts THEN <<file2.parts[question.at]>>
+                                       ELSE <<>>,
+                             last |-> question.at >= Len(file2.parts)]) {
                 either {
                   answers[question.from] :=
                     [other \in DOMAIN answers[question.from] \cup {self} |->
@@ -308,7 +312,7 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
                       \* Stay with this server, because the others may have another version.
                       source := answer.from;
                       version := answer.version;
-                      parts := Append(parts, answer.text);
+                      parts := parts \o answer.parts;
                       tries := Tries;
                       if (answer.last) {
                         \* Write told via Replies
@@ -341,7 +345,7 @@ New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]
 \* END TRANSLATION
 
 \* Every download yields one complete version of the file, or nothing.
-WholeOrNothing == \A answer \in told : answer.parts \in {<<>>, Old.parts, New.parts, NoSuchFile.parts}
+WholeOrNothing == \A answer \in told : answer.parts \in {<<>>, Old.parts, New.parts}
 
 \* Every download eventually ends, with a file or an error.
 Answered == []<>(wishes = 0 /\ \A client \in Clients : file[client] = NoFile)

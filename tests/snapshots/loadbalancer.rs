@@ -27,18 +27,34 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0xb0fb_9df2_f9ad_2f3b);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x5e26_c1e0_d260_7984);
+    pub use self::opaque_types::*;
+    mod opaque_types {
+        use ::mpcal_runtime::generated as rt;
 
-    /// `Balancer == 0`, loadbalancer.tla:23
+        /// An element of `Parts`, which holds `Bytes`, loadbalancer.tla:20
+        pub type Parts = rt::Opaque<rt::Bytes, PartsSet>;
+
+        /// The marker type of the set `Parts`.
+        #[derive(Clone, Copy, Debug)]
+        pub enum PartsSet {}
+
+        impl rt::OpaqueSet<rt::Bytes> for PartsSet {
+            const NAME: &'static str = "Parts";
+            type Codec = rt::Raw;
+        }
+    }
+
+    /// `Balancer == 0`, loadbalancer.tla:26
     pub const BALANCER: i64 = 0;
 
-    /// `NoVersion == "none"`, loadbalancer.tla:30
+    /// `NoVersion == "none"`, loadbalancer.tla:33
     pub const NO_VERSION: rt::Str = rt::Str::literal("none");
 
-    /// `NoFile == ""`, loadbalancer.tla:27
+    /// `NoFile == ""`, loadbalancer.tla:30
     pub const NO_FILE: rt::Str = rt::Str::literal("");
 
-    /// `AnyVersion == ""`, loadbalancer.tla:28
+    /// `AnyVersion == ""`, loadbalancer.tla:31
     pub const ANY_VERSION: rt::Str = rt::Str::literal("");
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -51,11 +67,19 @@ mod model {
         pub num_clients: i64,
         /// `Tries`, loadbalancer.tla:17
         pub tries: i64,
-        /// For model checking only: the number of downloads, and the number of lost messages and wrong suspicions.
+        /// The parts into which files are split.
         ///
-        /// `Wishes`, loadbalancer.tla:19
+        /// `Parts`, loadbalancer.tla:20
+        pub parts: rt::Set<Parts>,
+        /// For model checking only: two parts, the number of downloads, and the number of lost messages and wrong suspicions.
+        ///
+        /// `A`, loadbalancer.tla:22
+        pub a: Parts,
+        /// `B`, loadbalancer.tla:22
+        pub b: Parts,
+        /// `Wishes`, loadbalancer.tla:22
         pub wishes: i64,
-        /// `Faults`, loadbalancer.tla:19
+        /// `Faults`, loadbalancer.tla:22
         pub faults: i64,
     }
 
@@ -66,6 +90,9 @@ mod model {
                 num_servers: 2,
                 num_clients: 1,
                 tries: 2,
+                parts: rt::Set::from([Parts::sample("a"), Parts::sample("b")]),
+                a: Parts::sample("a"),
+                b: Parts::sample("b"),
                 wishes: 1,
                 faults: 1,
             }
@@ -75,7 +102,7 @@ mod model {
         pub fn check(&self) -> rt::Eval<()> {
             rt::assume(
                 self.num_servers > 0 && self.num_clients > 0 && self.tries > 0,
-                "ASSUME NumServers > 0 /\\ NumClients > 0 /\\ Tries > 0 (loadbalancer.tla:21:8)",
+                "ASSUME NumServers > 0 /\\ NumClients > 0 /\\ Tries > 0 (loadbalancer.tla:24:8)",
             )
         }
 
@@ -85,6 +112,9 @@ mod model {
                 num_servers,
                 num_clients,
                 tries,
+                parts: rt::Set::from([Parts::sample("a"), Parts::sample("b")]),
+                a: Parts::sample("a"),
+                b: Parts::sample("b"),
                 wishes: 1,
                 faults: 1,
             }
@@ -94,13 +124,13 @@ mod model {
         pub fn check_production(&self) -> rt::Eval<()> {
             rt::assume(
                 self.num_servers > 0,
-                "ASSUME NumServers > 0 (loadbalancer.tla:21:8)",
+                "ASSUME NumServers > 0 (loadbalancer.tla:24:8)",
             )?;
             rt::assume(
                 self.num_clients > 0,
-                "ASSUME NumClients > 0 (loadbalancer.tla:21:26)",
+                "ASSUME NumClients > 0 (loadbalancer.tla:24:26)",
             )?;
-            rt::assume(self.tries > 0, "ASSUME Tries > 0 (loadbalancer.tla:21:44)")
+            rt::assume(self.tries > 0, "ASSUME Tries > 0 (loadbalancer.tla:24:44)")
         }
 
         /// Returns a fingerprint of the model and of the constants that production uses.
@@ -111,12 +141,12 @@ mod model {
             )
         }
 
-        /// `Servers == 1..NumServers`, loadbalancer.tla:24
+        /// `Servers == 1..NumServers`, loadbalancer.tla:27
         pub fn servers(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(1, self.num_servers)
         }
 
-        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, loadbalancer.tla:25
+        /// `Clients == (NumServers + 1)..(NumServers + NumClients)`, loadbalancer.tla:28
         pub fn clients(&self) -> rt::Eval<rt::Set<i64>> {
             rt::range(
                 rt::add(self.num_servers, 1)?,
@@ -126,35 +156,29 @@ mod model {
 
         /// The two versions of the file that are used in model checking.
         ///
-        /// `Old == [version |-> "old", parts |-> <<"one", "two">>]`, loadbalancer.tla:34
+        /// `Old == [version |-> "old", parts |-> <<A, B>>]`, loadbalancer.tla:37
         pub fn old(&self) -> File {
             File {
                 version: rt::Str::literal("old"),
-                parts: rt::Seq::<
-                    rt::Str,
-                >::from([rt::Str::literal("one"), rt::Str::literal("two")]),
+                parts: rt::Seq::<Parts>::from([self.a.clone(), self.b.clone()]),
             }
         }
 
-        /// `New == [version |-> "new", parts |-> <<"eins", "zwei", "drei">>]`, loadbalancer.tla:35
+        /// `New == [version |-> "new", parts |-> <<B, A, A>>]`, loadbalancer.tla:38
         pub fn new(&self) -> File {
             File {
                 version: rt::Str::literal("new"),
                 parts: rt::Seq::<
-                    rt::Str,
-                >::from([
-                    rt::Str::literal("eins"),
-                    rt::Str::literal("zwei"),
-                    rt::Str::literal("drei"),
-                ]),
+                    Parts,
+                >::from([self.b.clone(), self.a.clone(), self.a.clone()]),
             }
         }
 
-        /// `NoSuchFile == [version |-> NoVersion, parts |-> <<"">>]`, loadbalancer.tla:31
+        /// `NoSuchFile == [version |-> NoVersion, parts |-> <<>>]`, loadbalancer.tla:34
         pub fn no_such_file(&self) -> File {
             File {
                 version: NO_VERSION.clone(),
-                parts: rt::Seq::<rt::Str>::from([rt::Str::literal("")]),
+                parts: rt::Seq::<Parts>::new(),
             }
         }
     }
@@ -166,7 +190,7 @@ mod model {
     #[serde(crate = "rt::serde")]
     pub struct File {
         #[serde(deserialize_with = "rt::field_of::<File, _, _>")]
-        pub parts: rt::Seq<rt::Str>,
+        pub parts: rt::Seq<Parts>,
         pub version: rt::Str,
     }
     rt::record!(File { parts = "parts", version = "version" });
@@ -178,7 +202,7 @@ mod model {
     pub struct Told {
         #[serde(deserialize_with = "rt::field_of::<Told, _, _>")]
         pub file: rt::Str,
-        pub parts: rt::Seq<rt::Str>,
+        pub parts: rt::Seq<Parts>,
         pub version: rt::Str,
     }
     rt::record!(Told { file = "file", parts = "parts", version = "version" });
@@ -195,7 +219,7 @@ mod model {
     }
     rt::record!(Question { at = "at", file = "file", from = "from" });
 
-    /// A record `[at, file, from, last, text, version]`.
+    /// A record `[at, file, from, last, parts, version]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
@@ -205,7 +229,7 @@ mod model {
         pub file: rt::Str,
         pub from: i64,
         pub last: bool,
-        pub text: rt::Str,
+        pub parts: rt::Seq<Parts>,
         pub version: rt::Str,
     }
     rt::record!(Answer {
@@ -213,13 +237,13 @@ mod model {
         file = "file",
         from = "from",
         last = "last",
-        text = "text",
+        parts = "parts",
         version = "version"
     });
 
     /// A server's copy of a file. Each read may find another version, or no file.
     ///
-    /// Mapping macro `Disk`, loadbalancer.tla:42. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Disk`, loadbalancer.tla:45. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Disk`",
         label = "the parameter is mapped via `Disk`",
@@ -238,7 +262,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `balance`, loadbalancer.tla:55
+            /// `balance`, loadbalancer.tla:58
             Balance,
             Done,
         }
@@ -250,7 +274,7 @@ mod model {
             pub label: Label,
         }
 
-        /// Archetype `Balance`, loadbalancer.tla:53
+        /// Archetype `Balance`, loadbalancer.tla:56
         pub struct Balance {
             id: i64,
             servers: rt::Memo<Constants, rt::Eval<rt::Set<i64>>>,
@@ -284,7 +308,7 @@ mod model {
                 })
             }
 
-            /// `balance`, loadbalancer.tla:55
+            /// `balance`, loadbalancer.tla:58
             //   while (TRUE) {
             //     \* The runtime resolves this choice fairly, which spreads the load over the servers.
             //     with (server \in Servers) {
@@ -317,7 +341,7 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, loadbalancer.tla:67
+            /// `serve`, loadbalancer.tla:70
             Serve,
             Done,
         }
@@ -329,7 +353,7 @@ mod model {
             pub label: Label,
         }
 
-        /// Archetype `Server`, loadbalancer.tla:65
+        /// Archetype `Server`, loadbalancer.tla:68
         pub struct Server {
             id: i64,
             state: State,
@@ -365,14 +389,14 @@ mod model {
                 })
             }
 
-            /// `serve`, loadbalancer.tla:67
+            /// `serve`, loadbalancer.tla:70
             //   while (TRUE) {
             //     with (question = questions[self]; file = files[question.file]) {
             //       \* A shorter version may lack this part. The client sees the version in the answer and retries.
             //       answers[question.from] := [
             //         from |-> self, file |-> question.file, at |-> question.at, version |-> file.version,
-            //         text |-> IF question.at \in DOMAIN file.parts THEN file.parts[question.at] ELSE "",
-            //         last |-> question.at = Len(file.parts)
+            //         parts |-> IF question.at \in DOMAIN file.parts THEN <<file.parts[question.at]>> ELSE <<>>,
+            //         last |-> question.at >= Len(file.parts)
             //       ];
             //     };
             //   };
@@ -384,12 +408,12 @@ mod model {
                     file: question.file.clone(),
                     at: question.at,
                     version: file.version.clone(),
-                    text: if rt::seq_domain(&file.parts).contains(&question.at) {
-                        file.parts.at(question.at)?.clone()
+                    parts: if rt::seq_domain(&file.parts).contains(&question.at) {
+                        rt::Seq::<Parts>::from([file.parts.at(question.at)?.clone()])
                     } else {
-                        rt::Str::literal("")
+                        rt::Seq::<Parts>::new()
                     },
-                    last: question.at == rt::len(&file.parts),
+                    last: question.at >= rt::len(&file.parts),
                 };
                 self.answers.write(section, &question.from, value)?;
                 Ok(Label::Serve)
@@ -415,13 +439,13 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `want`, loadbalancer.tla:83
+            /// `want`, loadbalancer.tla:86
             Want,
-            /// `ask`, loadbalancer.tla:91
+            /// `ask`, loadbalancer.tla:94
             Ask,
-            /// `take`, loadbalancer.tla:96
+            /// `take`, loadbalancer.tla:99
             Take,
-            /// `check`, loadbalancer.tla:123
+            /// `check`, loadbalancer.tla:126
             Check,
             Done,
         }
@@ -431,19 +455,19 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `file = NoFile`, loadbalancer.tla:81
+            /// `file = NoFile`, loadbalancer.tla:84
             pub file: rt::Str,
-            /// `version = AnyVersion`, loadbalancer.tla:81
+            /// `version = AnyVersion`, loadbalancer.tla:84
             pub version: rt::Str,
-            /// `parts = <<>>`, loadbalancer.tla:81
-            pub parts: rt::Seq<rt::Str>,
-            /// `tries = 0`, loadbalancer.tla:81
+            /// `parts = <<>>`, loadbalancer.tla:84
+            pub parts: rt::Seq<Parts>,
+            /// `tries = 0`, loadbalancer.tla:84
             pub tries: i64,
-            /// `source = Balancer`, loadbalancer.tla:81
+            /// `source = Balancer`, loadbalancer.tla:84
             pub source: i64,
         }
 
-        /// Archetype `Client`, loadbalancer.tla:80
+        /// Archetype `Client`, loadbalancer.tla:83
         pub struct Client {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
@@ -484,7 +508,7 @@ mod model {
                         label: Label::Want,
                         file: NO_FILE.clone(),
                         version: ANY_VERSION.clone(),
-                        parts: rt::Seq::<rt::Str>::new(),
+                        parts: rt::Seq::<Parts>::new(),
                         tries: 0,
                         source: BALANCER,
                     },
@@ -496,7 +520,7 @@ mod model {
                 })
             }
 
-            /// `want`, loadbalancer.tla:83
+            /// `want`, loadbalancer.tla:86
             //   while (TRUE) {
             //     file := wish;
             //     version := AnyVersion;
@@ -510,13 +534,13 @@ mod model {
                 let wish = self.wish.read(section, &())?;
                 self.state.file = wish;
                 self.state.version = ANY_VERSION.clone();
-                self.state.parts = rt::Seq::<rt::Str>::new();
+                self.state.parts = rt::Seq::<Parts>::new();
                 self.state.tries = self.constants.tries;
                 self.state.source = BALANCER;
                 Ok(Label::Ask)
             }
 
-            /// `ask`, loadbalancer.tla:91
+            /// `ask`, loadbalancer.tla:94
             //   while (file # NoFile) {
             //     questions[source] := [from |-> self, file |-> file, at |-> Len(parts) + 1];
             //     late := TRUE;
@@ -538,7 +562,7 @@ mod model {
                 }
             }
 
-            /// `take`, loadbalancer.tla:96
+            /// `take`, loadbalancer.tla:99
             //   either {
             //     with (answer = answers[self]) {
             //       if (answer.file # file \/ answer.at # Len(parts) + 1) {
@@ -551,7 +575,7 @@ mod model {
             //         \* Stay with this server, because the others may have another version.
             //         source := answer.from;
             //         version := answer.version;
-            //         parts := Append(parts, answer.text);
+            //         parts := parts \o answer.parts;
             //         tries := Tries;
             //         if (answer.last) {
             //           told := [file |-> file, version |-> version, parts |-> parts];
@@ -581,7 +605,10 @@ mod model {
                             } else {
                                 self.state.source = answer.from;
                                 self.state.version = answer.version.clone();
-                                self.state.parts.push(answer.text.clone());
+                                self.state.parts = rt::concat(
+                                    &self.state.parts,
+                                    &answer.parts,
+                                );
                                 self.state.tries = self.constants.tries;
                                 if answer.last {
                                     let value = Told {
@@ -606,7 +633,7 @@ mod model {
                 }
             }
 
-            /// `check`, loadbalancer.tla:123
+            /// `check`, loadbalancer.tla:126
             //   if (file # NoFile /\ tries = 0) {
             //     told := [file |-> file, version |-> AnyVersion, parts |-> <<>>];
             //     file := NoFile;
@@ -616,7 +643,7 @@ mod model {
                     let value = Told {
                         file: self.state.file.clone(),
                         version: ANY_VERSION.clone(),
-                        parts: rt::Seq::<rt::Str>::new(),
+                        parts: rt::Seq::<Parts>::new(),
                     };
                     self.told.write(section, &(), value)?;
                     self.state.file = NO_FILE.clone();
@@ -804,7 +831,7 @@ mod model {
                     .assert(
                         false,
                         "FailureDetector(ref faults)",
-                        "loadbalancer.tla:144:25",
+                        "loadbalancer.tla:147:25",
                     )?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
@@ -958,7 +985,7 @@ mod model {
                 value: File,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.at(index)?.clone();
-                section.assert(false, "FALSE", "loadbalancer.tla:49:14")?;
+                section.assert(false, "FALSE", "loadbalancer.tla:52:14")?;
                 *self.variable.get_mut(section).at_mut(index)? = variable;
                 Ok(())
             }
@@ -993,7 +1020,7 @@ mod model {
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
                 section
-                    .assert(false, "Requests({\"file\"})", "loadbalancer.tla:164:24")?;
+                    .assert(false, "Requests({\"file\"})", "loadbalancer.tla:167:24")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -1013,7 +1040,7 @@ mod model {
             fn read(&mut self, section: &mut rt::Section, (): &()) -> rt::Step<Told> {
                 let variable = self.variable.view(section)?.clone();
                 let mut result = None;
-                section.assert(false, "Replies", "loadbalancer.tla:165:22")?;
+                section.assert(false, "Replies", "loadbalancer.tla:168:22")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -1062,7 +1089,7 @@ mod model {
                 value: bool,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(value, "Timer", "loadbalancer.tla:166:22")?;
+                section.assert(value, "Timer", "loadbalancer.tla:169:22")?;
                 variable = variable;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
@@ -1073,25 +1100,25 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `questions = [process \in Servers \cup {Balancer} |-> <<>>]`, loadbalancer.tla:133
+            /// `questions = [process \in Servers \cup {Balancer} |-> <<>>]`, loadbalancer.tla:136
             pub questions: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Question>>>,
             >,
-            /// `answers = [client \in Clients |-> <<>>]`, loadbalancer.tla:134
+            /// `answers = [client \in Clients |-> <<>>]`, loadbalancer.tla:137
             pub answers: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Answer>>>,
             >,
-            /// `files = [file \in {"file"} |-> {Old, New, NoSuchFile}]`, loadbalancer.tla:135
+            /// `files = [file \in {"file"} |-> {Old, New, NoSuchFile}]`, loadbalancer.tla:138
             pub files: rt::Shared<rt::Function<rt::Str, rt::Set<File>>>,
-            /// `dead = [server \in Servers |-> FALSE]`, loadbalancer.tla:136
+            /// `dead = [server \in Servers |-> FALSE]`, loadbalancer.tla:139
             pub dead: rt::Shared<rt::Function<i64, bool>>,
-            /// `wishes = Wishes`, loadbalancer.tla:137
+            /// `wishes = Wishes`, loadbalancer.tla:140
             pub wishes: rt::Shared<i64>,
-            /// `told = {}`, loadbalancer.tla:138
+            /// `told = {}`, loadbalancer.tla:141
             pub told: rt::Shared<rt::Set<Told>>,
-            /// `late = FALSE`, loadbalancer.tla:139
+            /// `late = FALSE`, loadbalancer.tla:142
             pub late: rt::Shared<bool>,
-            /// `faults = Faults`, loadbalancer.tla:140
+            /// `faults = Faults`, loadbalancer.tla:143
             pub faults: rt::Shared<i64>,
         }
 
@@ -1393,17 +1420,17 @@ mod model {
         }
     }
 
-    /// A handle to a running process `balance`, loadbalancer.tla:142
+    /// A handle to a running process `balance`, loadbalancer.tla:145
     #[derive(Clone)]
     pub struct BalanceHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(BalanceHandle, "balance", i64);
 
-    /// A handle to a running process `server`, loadbalancer.tla:146
+    /// A handle to a running process `server`, loadbalancer.tla:149
     #[derive(Clone)]
     pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ServerHandle, "server", i64);
 
-    /// A handle to a running process `client`, loadbalancer.tla:155
+    /// A handle to a running process `client`, loadbalancer.tla:158
     #[derive(Clone)]
     pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ClientHandle, "client", i64);

@@ -5,10 +5,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use mpcal_runtime::value::{Function, Seq, Str};
+use mpcal_runtime::value::{Bytes, Function, Seq, Str};
 use mpcal_runtime::{Error, MappingMacro, Section, StepResult};
 
-use crate::model::{File, NO_VERSION};
+use crate::model::{File, Parts, NO_VERSION};
 
 /// The size in bytes of the parts into which a file is split for download.
 const PART_SIZE: usize = 16 * 1024;
@@ -28,11 +28,7 @@ impl MappingMacro for Files {
     type Write = File;
 
     fn read(&mut self, _: &mut Section, name: &Str) -> StepResult<File> {
-        Ok(self
-            .0
-            .get(name)
-            .cloned()
-            .unwrap_or_else(|| File { version: NO_VERSION, parts: Seq::from([Str::literal("")]) }))
+        Ok(self.0.get(name).cloned().unwrap_or_else(|| File { version: NO_VERSION, parts: Seq::new() }))
     }
 
     fn write(&mut self, _: &mut Section, _: &Str, _: File) -> StepResult<()> {
@@ -41,21 +37,16 @@ impl MappingMacro for Files {
 }
 
 /// Splits `content` into parts, and uses its hash as the version.
-///
-/// Parts are strings, so each byte is stored as the character with the same code point (Latin-1).
 pub fn split(content: &[u8]) -> File {
     let mut hasher = DefaultHasher::new();
     content.hash(&mut hasher);
-    let text = |part: &[u8]| Str::from(part.iter().map(|byte| char::from(*byte)).collect::<String>());
-    let parts: Seq<Str> = content.chunks(PART_SIZE).map(text).collect();
-    // An empty file has one empty part.
-    let parts = if parts.is_empty() { Seq::from([text(&[])]) } else { parts };
+    let parts = content.chunks(PART_SIZE).map(|part| Parts::new(Bytes::copy_from_slice(part))).collect();
     File { version: Str::from(format!("{:016x}", hasher.finish())), parts }
 }
 
-/// Concatenates `parts` and converts them back to bytes.
-pub fn join(parts: &Seq<Str>) -> Vec<u8> {
-    parts.iter().flat_map(|part| part.chars().map(|character| character as u8)).collect()
+/// Concatenates `parts`.
+pub fn join(parts: &Seq<Parts>) -> Vec<u8> {
+    parts.iter().map(|part| &part[..]).collect::<Vec<_>>().concat()
 }
 
 /// Loads the regular files in `directory`.

@@ -6,7 +6,7 @@ use anyhow::{ensure, Result};
 use mpcal_runtime::deploy::Cluster;
 
 use crate::files::{join, Files};
-use crate::model::{self, ClientHandle, Constants, Deployment, Disk, NO_VERSION};
+use crate::model::{self, ClientHandle, Constants, Deployment, Disk, ANY_VERSION, NO_VERSION};
 
 /// Implements the model's `Disk` mapping macro, which allows a server to have either one version of a file or no copy
 /// of it.
@@ -40,7 +40,7 @@ pub fn describe(
 /// Downloads the file `name` through `client`. Returns the complete file or an error, never a part of it.
 pub async fn fetch(client: &ClientHandle, name: &str) -> Result<Vec<u8>> {
     let told = client.wish()?.call(name.into(), TIMEOUT).await?;
-    ensure!(!told.parts.is_empty(), "cannot fetch {name}: no server returned all parts of one version");
+    ensure!(told.version != ANY_VERSION, "cannot fetch {name}: no server returned all parts of one version");
     ensure!(told.version != NO_VERSION, "there is no file {name}");
     Ok(join(&told.parts))
 }

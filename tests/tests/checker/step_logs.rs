@@ -127,7 +127,7 @@ const RUNS: &[Run] = &[
     Run {
         example: "loadbalancer",
         arguments: "--fetches 8",
-        constants: "NumServers = 3 NumClients = 4 Tries = 100 Wishes = 1000 Faults = 1000",
+        constants: "NumServers = 3 NumClients = 4 Tries = 100 Parts = {a, b} A = a B = b Wishes = 1000 Faults = 1000",
         open: &["wishes", "files"],
         steps: 80,
         ..RUN
