@@ -7,27 +7,28 @@
 //! A step is written before it commits, so the log of a killed process has every step that another process could have
 //! observed. There are two exceptions, both at the end of the log. A machine failure can lose the last data written. A
 //! step that writes a replicated variable can be missing too, because other nodes may commit that step after this
-//! process has died. A [buffered](StepLog::buffered) log gives up this guarantee for speed.
+//! process has died.
 //!
 //! Mailboxes and CRDT replicas add [`Cause`]s, [`Merge`]s and [`Digest`]s, which save trace validation from guessing.
 
+mod file;
+
 use std::any::TypeId;
 use std::collections::HashMap;
-use std::fs::File;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
-use std::io::{self, BufWriter, Write};
+use std::hash::{Hash, Hasher};
+use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
-use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 use mpcal_values::opaque::abbreviating;
 use mpcal_values::steps::{Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step};
-use mpcal_values::steps::{CAUSES, DIGEST, HEAD, MAX_FRAME, MERGE};
+use mpcal_values::steps::{CAUSES, DIGEST, MERGE};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
-use serde::Serialize;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use self::file::StepFile;
 use crate::base::encoding::{encode_into, fits_in};
 use crate::value::{Data, Value};
 
@@ -36,15 +37,6 @@ const DIRECTORY_VARIABLE: &str = "MPCAL_STEP_LOG";
 
 /// The environment variable that, if set, also enables the logging of blocked attempts.
 const BLOCKED_VARIABLE: &str = "MPCAL_STEP_LOG_REFUSALS";
-
-/// The environment variable that, if set, makes the log [buffered](StepLog::buffered).
-const BUFFERED_VARIABLE: &str = "MPCAL_STEP_LOG_BUFFERED";
-
-/// The longest time for which a buffered log holds back a step.
-const FLUSH_INTERVAL: Duration = Duration::from_millis(50);
-
-/// The number of bytes at which a buffered log writes its frames.
-const FLUSH_SIZE: usize = 60 << 10;
 
 /// A file that records committed steps, for trace validation with `mpcal-build trace`. Clones write to the same file.
 ///
@@ -67,40 +59,26 @@ pub struct StepLog {
 
 #[derive(Debug)]
 struct StepLogWriter {
-    out: FrameEncoder<BufWriter<File>>,
+    file: StepFile,
     names: HashMap<&'static str, u32>,
     parameters: HashMap<(&'static str, TypeId), u32>,
     /// The number of process ids assigned so far. A restarted archetype gets a new id.
     processes: u32,
     /// The wall-clock time of the last logged attempt, in nanoseconds since the Unix epoch.
     time: i64,
-    /// The buffer for the encoded log records (frames) of the current step. The buffer is written to the file all at
-    /// once. From then on, the step survives a crash of the process.
-    frames: Vec<u8>,
-    /// `true` if frames stay in the buffer beyond the end of their step.
-    is_buffered: bool,
-    has_failed: bool,
 }
 
 impl StepLog {
     /// Creates a step log at `path`, replacing any existing file.
     ///
+    /// On Linux, the start of the file is mapped into memory. Truncating the file while the log is open therefore kills
+    /// the process with `SIGBUS`. Renaming or deleting it is safe.
+    ///
     /// # Errors
     /// Fails if the file cannot be created or written.
     pub fn create(path: impl AsRef<Path>) -> io::Result<Self> {
-        let mut out = crate::host::create_private_file(path)?;
-        out.write_all(HEAD)?;
-        let out = FrameEncoder::with_frame_info(FrameInfo::new().block_mode(BlockMode::Linked), BufWriter::new(out));
-        let writer = StepLogWriter {
-            out,
-            names: HashMap::new(),
-            parameters: HashMap::new(),
-            processes: 0,
-            time: 0,
-            frames: Vec::new(),
-            is_buffered: false,
-            has_failed: false,
-        };
+        let file = StepFile::create(path.as_ref())?;
+        let writer = StepLogWriter { file, names: HashMap::new(), parameters: HashMap::new(), processes: 0, time: 0 };
         Ok(Self { writer: Arc::new(Mutex::new(writer)), logs_blocked: false })
     }
 
@@ -112,24 +90,6 @@ impl StepLog {
         Self { logs_blocked: true, ..self }
     }
 
-    /// Makes this log and its clones write their steps in batches, instead of with one system call for each step.
-    ///
-    /// A background thread writes the buffer every 50 ms, and so does an archetype that stops. A process that is killed
-    /// therefore loses its last steps, and the logs of such a run may fail to validate.
-    #[must_use]
-    pub fn buffered(self) -> Self {
-        let weak = Arc::downgrade(&self.writer);
-        let flush = move || loop {
-            std::thread::sleep(FLUSH_INTERVAL);
-            let Some(writer) = weak.upgrade() else { break };
-            writer.lock().flush();
-        };
-        // Without the thread, the log stays unbuffered.
-        let has_thread = std::thread::Builder::new().name("mpcal-step-log".to_owned()).spawn(flush).is_ok();
-        self.writer.lock().is_buffered |= has_thread;
-        self
-    }
-
     /// Returns the process-wide log in the directory `MPCAL_STEP_LOG`, or `None` if that environment variable is unset.
     pub(crate) fn from_env() -> Option<Self> {
         static LOG: OnceLock<Option<StepLog>> = OnceLock::new();
@@ -137,10 +97,7 @@ impl StepLog {
             let directory = std::env::var_os(DIRECTORY_VARIABLE)?;
             let path = Path::new(&directory).join(format!("{}.steps", std::process::id()));
             match Self::create(&path) {
-                Ok(log) => {
-                    let log = if std::env::var_os(BUFFERED_VARIABLE).is_some() { log.buffered() } else { log };
-                    Some(Self { logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(), ..log })
-                }
+                Ok(log) => Some(Self { logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(), ..log }),
                 Err(error) => {
                     let _ = writeln!(
                         io::stderr(),
@@ -167,7 +124,7 @@ impl StepLog {
         let next = writer.parameters.len() as u32;
         let number = *writer.parameters.entry(key).or_insert(next);
         if number == next {
-            writer.add(&Frame::Parameter(parameter.clone()), &[]);
+            writer.file.add(&Frame::Parameter(parameter.clone()), &[]);
         }
         (parameter, number)
     }
@@ -176,7 +133,7 @@ impl StepLog {
     fn process(&self, archetype: &'static str, process: &Value, is_durable: bool) -> u32 {
         let mut writer = self.writer.lock();
         let archetype = writer.name(archetype);
-        writer.add(&Frame::Process(archetype, process.clone(), is_durable), &[]);
+        writer.file.add(&Frame::Process(archetype, process.clone(), is_durable), &[]);
         writer.processes += 1;
         writer.processes - 1
     }
@@ -187,29 +144,29 @@ impl StepLog {
         let mut writer = self.writer.lock();
         let step = Step { process, label, after: writer.advance_time() };
         if !causes.is_empty() {
-            writer.add(&CAUSES, causes);
+            writer.file.add(&CAUSES, causes);
         }
-        writer.add(&frame(step), accesses);
-        writer.write();
+        writer.file.add(&frame(step), accesses);
+        writer.file.write();
     }
 
     /// Records that a CRDT replica merged the state `from` of a peer, which brought it to the state `to`.
     pub(crate) fn merge(&self, from: ReplicaVersion, to: ReplicaVersion) {
         let mut writer = self.writer.lock();
         let after = writer.advance_time();
-        writer.add(&(MERGE, Merge { after, from, to }), &[]);
-        writer.write();
+        writer.file.add(&(MERGE, Merge { after, from, to }), &[]);
+        writer.file.write();
     }
 
     /// Records a hash of a replica's state. It reaches the file with the next step or merge.
     pub(crate) fn digest(&self, digest: Digest) {
-        self.writer.lock().add(&(DIGEST, digest), &[]);
+        self.writer.lock().file.add(&(DIGEST, digest), &[]);
     }
 
     fn write_frame(&self, frame: &Frame) {
         let mut writer = self.writer.lock();
-        writer.add(frame, &[]);
-        writer.write();
+        writer.file.add(frame, &[]);
+        writer.file.write();
     }
 }
 
@@ -221,7 +178,7 @@ impl StepLogWriter {
         }
         let number = self.names.len() as u32;
         self.names.insert(name, number);
-        self.add(&Frame::Name(name.to_owned()), &[]);
+        self.file.add(&Frame::Name(name.to_owned()), &[]);
         number
     }
 
@@ -230,62 +187,26 @@ impl StepLogWriter {
         let now = now();
         now - std::mem::replace(&mut self.time, now)
     }
-
-    /// Appends a length-prefixed frame to the buffer.
-    fn add(&mut self, frame: &impl Serialize, accesses: &[u8]) {
-        if self.has_failed {
-            return;
-        }
-        let start = self.frames.len();
-        self.frames.extend([0; 4]);
-        encode_into(&mut self.frames, frame);
-        self.frames.extend(accesses);
-        let length = self.frames.len() - start - 4;
-        self.frames[start..start + 4].copy_from_slice(&(length as u32).to_le_bytes());
-        if length > MAX_FRAME {
-            self.fail(&format!("a frame of {length} bytes exceeds the limit of {MAX_FRAME} bytes"));
-        }
-    }
-
-    /// Writes the frames to the file, unless the log is buffered and has room for more.
-    fn write(&mut self) {
-        if !self.is_buffered || self.frames.len() >= FLUSH_SIZE {
-            self.flush();
-        }
-    }
-
-    /// Writes the buffered frames to the file, without fsync.
-    fn flush(&mut self) {
-        if !self.has_failed && !self.frames.is_empty() {
-            let written = self
-                .out
-                .write_all(&self.frames)
-                .and_then(|()| self.out.flush())
-                .and_then(|()| self.out.get_mut().flush());
-            if let Err(error) = written {
-                self.fail(&error.to_string());
-            }
-        }
-        self.frames.clear();
-        self.frames.shrink_to(MAX_BUFFER_CAPACITY);
-    }
-
-    /// Disables the log after an error. The node keeps running.
-    fn fail(&mut self, why: &str) {
-        self.has_failed = true;
-        let _ = writeln!(io::stderr(), "cannot write the step log: {why}; no more steps will be recorded");
-    }
-}
-
-impl Drop for StepLogWriter {
-    fn drop(&mut self) {
-        self.flush();
-    }
 }
 
 /// Returns the identity of the message `number` from `sender` to the mailbox `index`.
 pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> MessageId {
-    MessageId { stream: BuildHasherDefault::<DefaultHasher>::new().hash_one((sender, index)) as u32, number }
+    let mut hasher = StreamHasher(sender);
+    index.hash(&mut hasher);
+    MessageId { stream: hasher.finish() as u32, number }
+}
+
+/// A hasher for the stream of a message. Unlike the standard one, it is the same in every build, and quick for integers.
+struct StreamHasher(u64);
+
+impl Hasher for StreamHasher {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = xxh3_64_with_seed(bytes, self.0);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
+    }
 }
 
 /// Returns the wall-clock time in nanoseconds since the Unix epoch.
@@ -416,7 +337,10 @@ impl Recorder {
         is_variable: bool,
     ) {
         let at = self.parameter_index::<I, V>(parameter);
-        let is_logged = || self.parameters.iter().any(|entry| entry.name == parameter && entry.is_logged);
+        let is_logged = || {
+            self.parameters[at].is_logged
+                || self.parameters.iter().any(|entry| entry.is_logged && entry.name == parameter)
+        };
         let is_repeated =
             is_variable && (is_write || is_logged()) && !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
         if is_write || !is_repeated {
@@ -524,7 +448,6 @@ impl Drop for Recorder {
         self.flush_blocked();
         if let Some(process) = self.process {
             self.log.write_frame(&Frame::Ended(process));
-            self.log.writer.lock().flush();
         }
     }
 }

@@ -3,12 +3,14 @@
 //! A file consists of [`HEAD`] followed by a stream in the LZ4 frame format. The decompressed stream is a sequence of
 //! frames: a 4-byte little-endian length, then that many bytes, which start with a postcard-encoded [`Frame`]. After a
 //! [`Frame::Step`] or [`Frame::Refused`], the remaining bytes are the step's [`Access`]es. A crash may have truncated
-//! the last frames. Since version 5, a frame may instead start with [`CAUSES`], [`MERGE`] or [`DIGEST`].
+//! the last frames. Since version 5, a frame may instead start with [`CAUSES`], [`MERGE`] or [`DIGEST`], and a [`tail`]
+//! between the head and the stream may hold the last frames.
 //!
 //! Values keep the encoding of their Rust types, and the log stores each parameter's [`Schema`] once. This keeps
 //! logging cheap compared with the step itself.
 
 mod causality;
+pub mod tail;
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,7 +24,7 @@ use crate::{Data, Schema, Value};
 /// The magic bytes at the start of a step log, which include the format version.
 pub const HEAD: &[u8] = b"mpcal steps 5\n";
 
-/// The magic bytes of version 4, which differs only in that it records no causality.
+/// The magic bytes of version 4, which differs only in that it has no causality and no tail.
 pub const HEAD_4: &[u8] = b"mpcal steps 4\n";
 
 /// The maximum encoded length of one record (a `Frame`) in a step log, in bytes.

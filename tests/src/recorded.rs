@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
-use mpcal_runtime::value::steps::{self, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE};
+use mpcal_runtime::value::steps::{self, tail, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE};
 use mpcal_runtime::value::{Schema, Value};
 
 pub use mpcal_runtime::value::steps::Access;
@@ -51,10 +51,12 @@ pub struct LoggedStep {
 #[must_use]
 pub fn read(path: &Path) -> Vec<Record> {
     let bytes = fs::read(path).expect("the step log can be read");
-    let (compressed, mut frames) =
-        (bytes.strip_prefix(HEAD).expect("the file starts with a step log header"), Vec::new());
+    let has_tail = bytes.strip_prefix(HEAD).expect("the file starts with a step log header").starts_with(&tail::PREFIX);
+    let ((region, compressed), mut frames) =
+        (bytes.split_at(if has_tail { tail::END } else { HEAD.len() }), Vec::new());
     // Ignore errors: the log of a killed server ends in a truncated LZ4 frame.
     let _ = FrameDecoder::new(compressed).read_to_end(&mut frames);
+    frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
     let mut rest = &frames[..];
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut records, mut time) = (Vec::<Process>::new(), Vec::new(), 0);

@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
     /// Validate each run this many times, and report the median
     #[arg(long, value_name = "N", default_value_t = 3)]
     rounds: usize,
-    /// Also time each example this many times without a log, with a log and with a buffered log, and compare the medians
+    /// Also time each example this many times without a log and with one, and report the median loss
     #[arg(long, value_name = "N", default_value_t = 0)]
     overhead: usize,
     /// Run the examples in this directory instead of building them
@@ -58,7 +58,7 @@ const RUNS: &[Run] = &[
     example("counter", 1_000, ["--changes #", "NumNodes = 3 Changes = *", "--open wishes"]),
     example("dqueue", 5_000, ["--consumers 3 --items #", "NumConsumers = 3 NumItems = #", ""]),
     example("echo", 1, ["", "NumCallers = 3 Rounds = 1000", ""]),
-    example("loadbalancer", 100, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Wishes = * Faults = *", "--open wishes --open files"]),
+    example("loadbalancer", 500, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Parts = {a, b} A = a B = b Wishes = * Faults = *", "--open wishes --open files"]),
     example("locksvc", 200, ["--quiet --work 0 --clients # --rounds 2", "NumClients = #", ""]),
     example("modular/consensus", 50, ["--clients 2 --rounds #", "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = *", "--open agreement --without Replica"]),
     example("modular/store", 50, ["--clients 2 --rounds #", "NumReplicas = 3 NumClients = 6 Rounds = # Places = 1 Commands = {} Crashes = *", "--open agreement --open clients --without Server"]),
@@ -97,7 +97,7 @@ impl Run {
     }
 
     /// Runs the example, and returns the time in seconds. If `logs` is given, that directory gets the step logs.
-    fn record(&self, examples: &Path, size: u32, logs: Option<&Path>, is_buffered: bool) -> Result<f64> {
+    fn record(&self, examples: &Path, size: u32, logs: Option<&Path>) -> Result<f64> {
         let arguments = self.arguments.replace('#', &size.to_string());
         let mut example = command(examples.join(self.program()), &arguments.replace("--step-log LOGS", ""));
         if let Some(logs) = logs {
@@ -105,9 +105,7 @@ impl Run {
             fs::create_dir_all(logs)?;
             match arguments.contains("--step-log") {
                 true => example.arg("--step-log").arg(logs),
-                false => {
-                    example.env("MPCAL_STEP_LOG", logs).envs(is_buffered.then_some(("MPCAL_STEP_LOG_BUFFERED", "1")))
-                }
+                false => example.env("MPCAL_STEP_LOG", logs),
             };
         }
         let start = Instant::now();
@@ -158,8 +156,7 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
     let checker = std::path::absolute(arguments.checker.clone().unwrap_or_else(|| examples.join("mpcal-build")))?;
     let check = |flags: &str| (command(&checker, &format!("trace check {flags}")), arguments.rounds);
 
-    let (overhead, lines) =
-        if arguments.overhead > 0 { (" throughput lost | if buffered |", " --- | --- |") } else { ("", "") };
+    let (overhead, lines) = if arguments.overhead > 0 { (" throughput lost |", " --- |") } else { ("", "") };
     println!("| run | verdict | steps | validation | steps per second | bytes per step |{overhead}");
     println!("| --- | --- | --- | --- | --- | --- |{lines}");
     let stored = root().join("tests/fixtures/traces");
@@ -169,22 +166,12 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
         let (size, directory) =
             ((f64::from(run.size) * scale).ceil() as u32, target.join("trace-speed").join(run.name));
         let logs = directory.join("steps");
-        let mut times = [const { Vec::new() }; 3];
-        // A program that creates its own log cannot be made to buffer it.
-        let modes = [(None, false), (Some(&*logs), false), (Some(&*logs), true)];
-        let modes = &modes[..if run.arguments.contains("--step-log") { 2 } else { 3 }];
-        for _ in 0..arguments.overhead {
-            for (times, &(logs, is_buffered)) in times.iter_mut().zip(modes) {
-                times.push(run.record(&examples, size, logs, is_buffered)?);
-            }
-        }
-        let [plain, logged, buffered] = times.map(|times| (!times.is_empty()).then(|| median(times, |time| *time)));
-        let loss = |seconds: Option<f64>| match plain.zip(seconds) {
-            Some((plain, seconds)) => format!(" {:.0} % |", 100.0 * (1.0 - plain / seconds)),
-            None => " |".to_owned(),
-        };
-        let extra = if arguments.overhead > 0 { loss(logged) + &loss(buffered) } else { String::new() };
-        run.record(&examples, size, Some(&logs), false)?;
+        // Each loss compares two consecutive runs, because the machine's speed drifts.
+        let loss = |_| Ok(1.0 - run.record(&examples, size, None)? / run.record(&examples, size, Some(&logs))?);
+        let losses = (0..arguments.overhead).map(loss).collect::<Result<Vec<f64>>>()?;
+        let extra =
+            if losses.is_empty() { String::new() } else { format!(" {:.1} % |", 100.0 * median(losses, |loss| *loss)) };
+        run.record(&examples, size, Some(&logs))?;
         fs::write(directory.join("trace.cfg"), run.configuration(size))?;
         let model = run.directory().join(run.name.rsplit('/').next().unwrap_or(run.name)).with_extension("tla");
         if !validate(run.name, check(run.flags), &model, &directory, &extra)? {

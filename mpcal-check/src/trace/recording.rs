@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{
-    Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME, MERGE,
+    tail, Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME, MERGE,
 };
 use mpcal_values::{opaque, Schema, Value};
 
@@ -220,7 +220,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             false => "not a step log".to_owned(),
         });
     }
-    let (mut from, mut frame) = (FrameDecoder::new(file), Vec::new());
+    let (mut frames, mut frame) = (Frames::new(head, file).map_err(|e| e.to_string())?, Vec::new());
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
     let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
@@ -230,7 +230,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
     let corrupt = |e: &dyn Display| format!("corrupt step log: {e}");
     let unreadable = |e: io::Error| if e.raw_os_error().is_some() { e.to_string() } else { corrupt(&e) };
-    while next_frame(&mut from, &mut frame).map_err(unreadable)? {
+    while frames.next(&mut frame).map_err(unreadable)? {
         if let [CAUSES, list @ ..] = &frame[..] {
             read_causes(list).map_err(|e| corrupt(&e))?;
             causes = list.into();
@@ -324,7 +324,41 @@ fn read_causes(mut bytes: &[u8]) -> postcard::Result<Vec<Cause>> {
     Ok(causes)
 }
 
-/// Reads the next frame into `frame`. Returns `false` at the end of the log, and for a final frame that a crash truncated.
+/// A reader of the frames of a step log: those of its compressed stream, and then those of its tail.
+struct Frames<R: Read> {
+    stream: FrameDecoder<io::Chain<io::Cursor<Vec<u8>>, R>>,
+    /// The start of the file up to the end of its tail, if it has one.
+    region: Vec<u8>,
+    /// The length of the frames that have been read from the stream.
+    position: u64,
+    /// The unread frames of the tail, once the stream has ended.
+    rest: Option<io::Cursor<Vec<u8>>>,
+}
+
+impl<R: Read> Frames<R> {
+    /// Creates a reader for `file`, from which `head` has been read.
+    fn new(head: Vec<u8>, mut file: R) -> io::Result<Self> {
+        let (mut region, mut start) = (head, Vec::new());
+        file.by_ref().take(tail::PREFIX.len() as u64).read_to_end(&mut start)?;
+        if tail::PREFIX.starts_with(&start) {
+            region.append(&mut start);
+            file.by_ref().take((tail::END - region.len()) as u64).read_to_end(&mut region)?;
+        }
+        Ok(Self { stream: FrameDecoder::new(io::Cursor::new(start).chain(file)), region, position: 0, rest: None })
+    }
+
+    /// Reads the next frame into `frame`. Returns `false` at the end of the log.
+    fn next(&mut self, frame: &mut Vec<u8>) -> io::Result<bool> {
+        if self.rest.is_none() && next_frame(&mut self.stream, frame)? {
+            self.position += 4 + frame.len() as u64;
+            return Ok(true);
+        }
+        let unread = || io::Cursor::new(tail::frames_after(&self.region, self.position).unwrap_or_default().to_vec());
+        next_frame(self.rest.get_or_insert_with(unread), frame)
+    }
+}
+
+/// Reads the next frame into `frame`. Returns `false` at the end of `from`, and for a final frame that a crash truncated.
 fn next_frame(from: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<bool> {
     let mut length = [0; 4];
     match from.read_exact(&mut length) {

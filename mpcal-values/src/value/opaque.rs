@@ -20,7 +20,7 @@ use serde::{de, Deserialize, Deserializer, Serialize, Serializer};
 
 pub use self::codec::{Codec, MessagePack, Raw};
 pub use self::name::{abbreviating, set_of};
-use self::name::{Encoded, NameVisitor, Parts};
+use self::name::{Abbreviation, Encoded, NameVisitor, Parts};
 use crate::{fail, Data, Eval, EvalError, Schema, Str, Value};
 
 /// A set of model values whose elements are bound to the Rust type `T`. Generated code implements this trait.
@@ -67,9 +67,12 @@ pub struct Opaque<T, S> {
 enum Content<T> {
     /// A model value from the TLC configuration, with a stand-in for its Rust value that is created on first use.
     Sample(Str, OnceLock<Option<T>>),
-    /// A Rust value with its encoding.
-    Value(Bytes, T),
+    /// A Rust value with its encoding. A long one also caches its abbreviation, so that a step log hashes it only once.
+    Value(Bytes, T, Option<Box<OnceLock<Abbreviation>>>),
 }
+
+/// The length of an encoding from which its abbreviation is cached.
+const MIN_CACHED_LENGTH: usize = 1024;
 
 impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// Creates an element from a Rust value.
@@ -111,7 +114,7 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     pub fn try_value(&self) -> Option<&T> {
         match &*self.content {
             Content::Sample(name, value) => value.get_or_init(|| S::Codec::stand_in(name)).as_ref(),
-            Content::Value(_, value) => Some(value),
+            Content::Value(_, value, _) => Some(value),
         }
     }
 
@@ -132,7 +135,9 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
         let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
         let mut head = [0; 8];
         head.iter_mut().zip(&encoded).for_each(|(to, byte)| *to = *byte);
-        Ok(Self { head: u64::from_be_bytes(head), content: Arc::new(Content::Value(encoded, value)), set: PhantomData })
+        let cache = (encoded.len() >= MIN_CACHED_LENGTH).then(Box::default);
+        let content = Arc::new(Content::Value(encoded, value, cache));
+        Ok(Self { head: u64::from_be_bytes(head), content, set: PhantomData })
     }
 
     fn checked_sample(name: &str) -> Eval<Self> {
@@ -167,7 +172,7 @@ impl<T, S> Opaque<T, S> {
     fn key(&self) -> (bool, &[u8]) {
         match &*self.content {
             Content::Sample(name, _) => (false, name.as_bytes()),
-            Content::Value(encoded, _) => (true, encoded),
+            Content::Value(encoded, ..) => (true, encoded),
         }
     }
 }
@@ -233,7 +238,7 @@ impl<T: Debug, S> Debug for Opaque<T, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &*self.content {
             Content::Sample(name, _) => f.write_str(name),
-            Content::Value(_, value) => value.fmt(f),
+            Content::Value(_, value, _) => value.fmt(f),
         }
     }
 }
@@ -245,7 +250,8 @@ impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
                 S::Codec::serialize(&**self, serializer)
             }
             Content::Sample(name, _) => name.serialize(serializer),
-            Content::Value(encoded, _) => Self::parts(encoded).serialize(serializer),
+            Content::Value(encoded, _, Some(cache)) => Self::parts(encoded).serialize_caching(cache, serializer),
+            Content::Value(encoded, _, None) => Self::parts(encoded).serialize(serializer),
         }
     }
 }
@@ -269,7 +275,7 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     fn to_value(&self) -> Value {
         readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &*self.content {
             Content::Sample(name, _) => Value::Model(name.clone()),
-            Content::Value(encoded, _) => Value::Model(Self::parts(encoded).name()),
+            Content::Value(encoded, ..) => Value::Model(Self::parts(encoded).name()),
         })
     }
 

@@ -257,12 +257,12 @@ async fn large_values_behind_a_mapping_macro_are_validated() {
     assert!(matches!(verdict, Verdict::Explained { steps: 100, undone: 0, .. }), "{verdict:?}");
 }
 
-/// Both ends of a connection give a message the same identity. A buffered log is complete if its process stops cleanly.
+/// Both ends of a connection give a message the same identity.
 #[test]
 fn each_received_message_has_the_id_of_a_sent_one() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let mut run = command("dqueue", &format!("--consumers 3 --items 60 --base-port {}", base_port()));
-    let output = run.env("MPCAL_STEP_LOG", directory.path()).env("MPCAL_STEP_LOG_BUFFERED", "1").output();
+    let output = run.env("MPCAL_STEP_LOG", directory.path()).output();
     assert!(output.expect("the example runs").status.success());
     let (mut sent, mut received) = (HashMap::new(), HashMap::new());
     for record in files(directory.path(), "steps").iter().flat_map(|log| read(log)) {

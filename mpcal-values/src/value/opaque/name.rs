@@ -8,6 +8,7 @@
 
 use std::cell::Cell;
 use std::fmt;
+use std::sync::OnceLock;
 use std::thread::LocalKey;
 
 use serde::de::{Error, Unexpected, Visitor};
@@ -26,6 +27,9 @@ const KEPT_LENGTH: usize = 32;
 /// The length of an abbreviation: the leading bytes and a 128-bit hash. Only shorter contents are left as they are.
 const ABBREVIATED_LENGTH: usize = KEPT_LENGTH + 16;
 
+/// The start of a long value, and the hash of all of it.
+pub(super) type Abbreviation = [u8; ABBREVIATED_LENGTH];
+
 const DIGITS: &[u8; 16] = b"0123456789abcdef";
 
 /// The capacity in bytes above which a thread's encoding buffer is freed after use.
@@ -41,14 +45,17 @@ thread_local! {
 ///
 /// Equal values stay equal and different values stay different, but they can be decoded only as model values. That
 /// suffices for a step log.
+#[inline]
 pub fn abbreviating<R>(serialize: impl FnOnce() -> R) -> R {
     while_set(&IS_ABBREVIATING, serialize)
 }
 
 /// Runs `work` with `flag` set, and restores the flag even if `work` panics.
+#[inline]
 pub(super) fn while_set<R>(flag: &'static LocalKey<Cell<bool>>, work: impl FnOnce() -> R) -> R {
     struct Restore(&'static LocalKey<Cell<bool>>, bool);
     impl Drop for Restore {
+        #[inline]
         fn drop(&mut self) {
             self.0.set(self.1);
         }
@@ -111,8 +118,19 @@ impl<P: AsRef<[u8]>> Parts<'_, P> {
 
     /// Serializes the value in a binary format.
     pub(super) fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let abbreviation = self.abbreviation();
-        let payload = abbreviation.as_deref().unwrap_or(self.payload.as_ref());
+        self.serialize_caching(&OnceLock::new(), serializer)
+    }
+
+    /// Serializes the value like [`serialize`](Self::serialize), and keeps its abbreviation in `cache` if it needs one.
+    pub(super) fn serialize_caching<S: Serializer>(
+        &self,
+        cache: &OnceLock<Abbreviation>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let mut payload = self.payload.as_ref();
+        if payload.len() >= ABBREVIATED_LENGTH && IS_ABBREVIATING.get() {
+            payload = cache.get_or_init(|| abbreviation(payload));
+        }
         let mut bytes = BUFFER.try_with(Cell::take).unwrap_or_default();
         bytes.clear();
         bytes.push(self.format.markers().1);
@@ -125,13 +143,14 @@ impl<P: AsRef<[u8]>> Parts<'_, P> {
         }
         result
     }
+}
 
-    /// Returns the replacement for the contents, if they are long and the thread is [`abbreviating`].
-    fn abbreviation(&self) -> Option<Vec<u8>> {
-        let payload = self.payload.as_ref();
-        let is_abbreviated = payload.len() >= ABBREVIATED_LENGTH && IS_ABBREVIATING.get();
-        is_abbreviated.then(|| [&payload[..KEPT_LENGTH], &xxh3_128(payload).to_be_bytes()].concat())
-    }
+fn abbreviation(payload: &[u8]) -> Abbreviation {
+    let mut abbreviation = [0; ABBREVIATED_LENGTH];
+    let (kept, hash) = abbreviation.split_at_mut(KEPT_LENGTH);
+    kept.copy_from_slice(&payload[..KEPT_LENGTH]);
+    hash.copy_from_slice(&xxh3_128(payload).to_be_bytes());
+    abbreviation
 }
 
 /// A model value as it is found in a binary format.
