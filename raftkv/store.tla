@@ -238,8 +238,9 @@ Written(action, before, revision) ==
       created |-> IF before.version = 0 THEN revision ELSE before.created,
       modified |-> revision]
 
-\* The contents that `action` finds, their number and size, and its changes. A put has its contents only if it reports
-\* them. As one record they are evaluated before the store is updated, so the generated code can update it in place.
+\* The contents that `action` finds, their number and size, and its changes. For a put, `found` is empty unless it
+\* reports the previous content. As one record they are evaluated before the store is updated, so the generated code can
+\* update it in place.
 Effect(store, action) ==
   IF action.op = Put
   THEN LET before == Lookup(store.keys, action.key)

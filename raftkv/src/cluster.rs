@@ -169,6 +169,10 @@ impl Server {
         }
         let _etcd = EtcdGateway::start(all, handle.clone()).await?;
 
+        let mut node = Node::new();
+        if let Some(directory) = &settings.step_log {
+            node.record(&step_log(directory, id)?);
+        }
         data.finish_migration().await?;
         let parameters = ServerParameters {
             inbox,
@@ -198,10 +202,6 @@ impl Server {
             settled,
             machine,
         };
-        let mut node = Node::new();
-        if let Some(directory) = &settings.step_log {
-            node.record(&step_log(directory, id)?);
-        }
         node.stop_with(&data.wal);
         node.spawn(raft::Server::new(id, &constants, parameters)?);
         Ok(Self { node, handle, _tasks: tasks, _channels: channels, _gateway, _etcd })

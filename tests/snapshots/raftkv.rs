@@ -63,7 +63,7 @@ mod model {
 
     /// The commands of one kind. `Swap` is a compare-and-swap, and the other kinds are named after their main action.
     ///
-    /// `Swap == "swap"`, store.tla:524
+    /// `Swap == "swap"`, store.tla:525
     pub const SWAP: rt::Str = rt::Str::literal("swap");
 
     /// `Nest == "nest"`, store.tla:66
@@ -119,27 +119,27 @@ mod model {
     /// A function in the generated code can keep a removed value in memory for a while, so large values are overwritten
     /// first.
     ///
-    /// `SmallContent == 1024`, store.tla:273
+    /// `SmallContent == 1024`, store.tla:274
     pub const SMALL_CONTENT: i64 = 1024;
 
     /// The limits on the number and the size of the revisions in `discarded`.
     ///
-    /// `MaxDiscarded == 4096`, store.tla:288
+    /// `MaxDiscarded == 4096`, store.tla:289
     pub const MAX_DISCARDED: i64 = 4096;
 
-    /// `MaxDiscardedSize == 8388608`, store.tla:289
+    /// `MaxDiscardedSize == 8388608`, store.tla:290
     pub const MAX_DISCARDED_SIZE: i64 = 8388608;
 
-    /// `MaxBulk == 16777216`, store.tla:427
+    /// `MaxBulk == 16777216`, store.tla:428
     pub const MAX_BULK: i64 = 16777216;
 
-    /// `Grace == 256`, store.tla:428
+    /// `Grace == 256`, store.tla:429
     pub const GRACE: i64 = 256;
 
     /// An outcome is large above `SmallOutcome` bytes. Large outcomes lose their results once they exceed `MaxBulk` bytes
     /// together, but not during the next `Grace` log entries, within which the server sends its first reply.
     ///
-    /// `SmallOutcome == 1024`, store.tla:426
+    /// `SmallOutcome == 1024`, store.tla:427
     pub const SMALL_OUTCOME: i64 = 1024;
 
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
@@ -498,7 +498,7 @@ mod model {
             )
         }
 
-        /// `Workload`, store.tla:526
+        /// `Workload`, store.tla:527
         pub fn workload(
             &self,
             kind: &rt::Str,
@@ -574,7 +574,7 @@ mod model {
             )
         }
 
-        /// `PutOf`, store.tla:492
+        /// `PutOf`, store.tla:493
         pub fn put_of(&self, key: &Blob, value: &Blob, lease: i64) -> Action {
             Action::Put {
                 key: key.clone(),
@@ -587,7 +587,7 @@ mod model {
             }
         }
 
-        /// `Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]`, store.tla:491
+        /// `Do(action) == [DoAll(<<action>>) EXCEPT !.reads = action.op = Get]`, store.tla:492
         pub fn r#do(&self, action: &Action) -> Command {
             Command {
                 reads: action.op() == ActionOp::Get,
@@ -595,7 +595,7 @@ mod model {
             }
         }
 
-        /// `DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]`, store.tla:490
+        /// `DoAll(actions) == [NoCommand EXCEPT !.then = actions, !.size = 1]`, store.tla:491
         pub fn do_all(&self, actions: &rt::Seq<Action>) -> Command {
             Command {
                 then: actions.clone(),
@@ -613,7 +613,7 @@ mod model {
         /// - `released` marks a log entry that an earlier release wrote. Its effect must equal the conversion of the effect that
         /// it had in that release, because servers migrate snapshots of different positions in the log.
         ///
-        /// `NoCommand`, store.tla:377
+        /// `NoCommand`, store.tla:378
         pub fn no_command(&self) -> Command {
             Command {
                 reads: false,
@@ -627,7 +627,7 @@ mod model {
             }
         }
 
-        /// `SwapOf`, store.tla:496
+        /// `SwapOf`, store.tla:497
         pub fn swap_of(&self, key: &Blob, value: &Blob) -> Command {
             Command {
                 conditions: rt::Seq::<
@@ -649,7 +649,7 @@ mod model {
 
         /// A command that changes `key` twice, the first time in a nested transaction.
         ///
-        /// `NestOf`, store.tla:503
+        /// `NestOf`, store.tla:504
         pub fn nest_of(&self, key: &Blob, released: bool) -> rt::Eval<Command> {
             Ok(Command {
                 released,
@@ -703,7 +703,7 @@ mod model {
             })
         }
 
-        /// `LeaseCommands`, store.tla:511
+        /// `LeaseCommands`, store.tla:512
         pub fn lease_commands(
             &self,
             keys: &rt::Set<Blob>,
@@ -739,7 +739,7 @@ mod model {
             )
         }
 
-        /// `QuotaCommands`, store.tla:517
+        /// `QuotaCommands`, store.tla:518
         pub fn quota_commands(
             &self,
             values: &rt::Set<Blob>,
@@ -802,7 +802,7 @@ mod model {
         /// The outcome of a command: `met` if its conditions held, and `nested` the same for each nested transaction, the reason
         /// why it was not applied, the resulting revision, the result of each action, and the size of the results.
         ///
-        /// `NoOutcome`, store.tla:383
+        /// `NoOutcome`, store.tla:384
         pub fn no_outcome(&self) -> Outcome {
             Outcome {
                 met: false,
@@ -1051,7 +1051,7 @@ mod model {
         /// A request carries its client's sequence number and `seen`, a log index before which it cannot have been applied. If
         /// `seen` is less than `forgotten`, the request may be a duplicate from an evicted session, so it is rejected.
         ///
-        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:454
+        /// `NoRequest == [client |-> Nobody, number |-> 0, seen |-> 0, command |-> NoCommand]`, store.tla:455
         pub fn no_request(&self) -> Request {
             Request {
                 client: NOBODY,
@@ -1338,7 +1338,7 @@ mod model {
 
         /// Applies `entries`, the first of which is log entry `index`.
         ///
-        /// `CarryOutAll(machine, index, entries) == CarryOutFrom(machine, index, entries, 1)`, store.tla:472
+        /// `CarryOutAll(machine, index, entries) == CarryOutFrom(machine, index, entries, 1)`, store.tla:473
         pub fn carry_out_all(
             &self,
             machine: Machine,
@@ -1348,7 +1348,7 @@ mod model {
             self.carry_out_from(machine, index, entries, 1)
         }
 
-        /// `CarryOutFrom`, store.tla:467
+        /// `CarryOutFrom`, store.tla:468
         pub fn carry_out_from(
             &self,
             machine: Machine,
@@ -1373,7 +1373,7 @@ mod model {
 
         /// Applies the request of log entry `index`, unless it is a no-op, a duplicate or possibly from an evicted session.
         ///
-        /// `CarryOut`, store.tla:459
+        /// `CarryOut`, store.tla:460
         pub fn carry_out(
             &self,
             machine: Machine,
@@ -1406,12 +1406,12 @@ mod model {
             )
         }
 
-        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:456
+        /// `IsDone(machine, request) == Session(machine, request.client).number >= request.number`, store.tla:457
         pub fn is_done(&self, machine: &Machine, request: &Request) -> bool {
             self.session(machine, request.client).number >= request.number
         }
 
-        /// `Session`, store.tla:413
+        /// `Session`, store.tla:414
         pub fn session(&self, machine: &Machine, client: i64) -> Session {
             match machine.younger.get(&client) {
                 Some(tested) => tested.clone(),
@@ -1432,7 +1432,7 @@ mod model {
         /// Runs a command, and returns the new store and the command's outcome. All conditions and preconditions refer to the
         /// store before the command.
         ///
-        /// `Run`, store.tla:387
+        /// `Run`, store.tla:388
         pub fn run(&self, store: Store, command: &Command) -> rt::Eval<Done> {
             let met = self
                 .are_met(&self.compared(&store, command)?, &command.conditions)?;
@@ -2025,7 +2025,7 @@ mod model {
             }
         }
 
-        /// `PerformAll`, store.tla:357
+        /// `PerformAll`, store.tla:358
         pub fn perform_all(
             &self,
             store: Store,
@@ -2065,7 +2065,7 @@ mod model {
 
         /// Applies one action. `progress` holds the revision in the making, the results so far and their size.
         ///
-        /// `Perform`, store.tla:346
+        /// `Perform`, store.tla:347
         pub fn perform(
             &self,
             store: Store,
@@ -2101,10 +2101,11 @@ mod model {
             })
         }
 
-        /// The contents that `action` finds, their number and size, and its changes. A put has its contents only if it reports
-        /// them. As one record they are evaluated before the store is updated, so the generated code can update it in place.
+        /// The contents that `action` finds, their number and size, and its changes. For a put, `found` is empty unless it
+        /// reports the previous content. As one record they are evaluated before the store is updated, so the generated code can
+        /// update it in place.
         ///
-        /// `Effect`, store.tla:243
+        /// `Effect`, store.tla:244
         pub fn effect(&self, store: &Store, action: &Action) -> rt::Eval<Effect> {
             Ok(
                 if let Action::Put { key: action_key, reports: action_reports, .. } = action {
@@ -2206,7 +2207,7 @@ mod model {
 
         /// The result of an action: the number of keys that it found, and their previous contents if it reports them.
         ///
-        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:343
+        /// `NoResult == [count |-> 0, found |-> Nothing]`, store.tla:344
         pub fn no_result(&self) -> rt::Eval<ActionResult> {
             Ok(ActionResult {
                 count: 0,
@@ -2216,7 +2217,7 @@ mod model {
 
         /// The store after `action`.
         ///
-        /// `Applied`, store.tla:309
+        /// `Applied`, store.tla:310
         pub fn applied(
             &self,
             store: Store,
@@ -2309,7 +2310,7 @@ mod model {
             )
         }
 
-        /// `Stored`, store.tla:265
+        /// `Stored`, store.tla:266
         pub fn stored(
             &self,
             store: Store,
@@ -2336,7 +2337,7 @@ mod model {
             })
         }
 
-        /// `Moved`, store.tla:261
+        /// `Moved`, store.tla:262
         pub fn moved(
             &self,
             leases: rt::Function<i64, Lease>,
@@ -2368,7 +2369,7 @@ mod model {
             )
         }
 
-        /// `Detached`, store.tla:255
+        /// `Detached`, store.tla:256
         pub fn detached(
             &self,
             leases: &rt::Function<i64, Lease>,
@@ -2401,7 +2402,7 @@ mod model {
             )
         }
 
-        /// `Removed`, store.tla:275
+        /// `Removed`, store.tla:276
         pub fn removed(&self, store: Store, effect: &Effect) -> rt::Eval<Store> {
             let keys = rt::domain(&effect.found);
             let large = rt::filter(
@@ -2424,7 +2425,7 @@ mod model {
 
         /// Compacts the `count` oldest revisions of the history, at least one.
         ///
-        /// `Forget`, store.tla:299
+        /// `Forget`, store.tla:300
         pub fn forget(
             &self,
             store: Store,
@@ -2472,7 +2473,7 @@ mod model {
             })
         }
 
-        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:285
+        /// `WithoutPast(step) == [key \in DOMAIN step |-> [before |-> Absent, after |-> step[key].after]]`, store.tla:286
         pub fn without_past(
             &self,
             step: &rt::Function<Blob, Change>,
@@ -2488,7 +2489,7 @@ mod model {
             )
         }
 
-        /// `Recent`, store.tla:292
+        /// `Recent`, store.tla:293
         pub fn recent(&self, deltas: &rt::Seq<Delta>) -> rt::Eval<rt::Seq<Delta>> {
             let _descent = rt::descend("Recent")?;
             Ok(
@@ -2518,7 +2519,7 @@ mod model {
             )
         }
 
-        /// `HistorySize`, store.tla:281
+        /// `HistorySize`, store.tla:282
         pub fn history_size(
             &self,
             deltas: &rt::Seq<Delta>,
@@ -2546,7 +2547,7 @@ mod model {
         /// The revision `delta` with the changes of one more action. A `released` command has a single step, with each key's
         /// content before the first action and after the last.
         ///
-        /// `Extended`, store.tla:328
+        /// `Extended`, store.tla:329
         pub fn extended(
             &self,
             delta: Delta,
@@ -2602,7 +2603,7 @@ mod model {
 
         /// Trims the history in small batches, which costs less than one revision at a time and keeps each pause short.
         ///
-        /// `Trimmed`, store.tla:364
+        /// `Trimmed`, store.tla:365
         pub fn trimmed(&self, store: Store, released: bool) -> rt::Eval<Store> {
             let excess = rt::subtract(rt::len(&store.history), store.history_limit)?;
             Ok(
@@ -2618,7 +2619,7 @@ mod model {
 
         /// Accounts for an outcome of `size` bytes. Two outcomes can leave for each that arrives, so an excess shrinks.
         ///
-        /// `Weighed`, store.tla:445
+        /// `Weighed`, store.tla:446
         pub fn weighed(
             &self,
             machine: Machine,
@@ -2650,7 +2651,7 @@ mod model {
 
         /// Discards the results of the oldest large outcome, if that is due.
         ///
-        /// `Lightened`, store.tla:436
+        /// `Lightened`, store.tla:437
         pub fn lightened(&self, machine: Machine, index: i64) -> rt::Eval<Machine> {
             Ok(
                 if machine.bulk > MAX_BULK
@@ -2680,7 +2681,7 @@ mod model {
             )
         }
 
-        /// `Stripped`, store.tla:430
+        /// `Stripped`, store.tla:431
         pub fn stripped(
             &self,
             sessions: rt::Function<i64, Session>,
@@ -2703,7 +2704,7 @@ mod model {
             )
         }
 
-        /// `Remember`, store.tla:418
+        /// `Remember`, store.tla:419
         pub fn remember(
             &self,
             machine: Machine,
@@ -2797,7 +2798,7 @@ mod model {
             })
         }
 
-        /// `NewMachine`, store.tla:409
+        /// `NewMachine`, store.tla:410
         pub fn new_machine(&self) -> rt::Eval<Machine> {
             Ok(Machine {
                 store: self.new_store()?,
@@ -2854,7 +2855,7 @@ mod model {
         /// younger one began. A command applied before index `forgotten` may belong to an evicted session. `bulky` lists the
         /// large outcomes from the oldest on, and `bulk` is the sum of their sizes.
         ///
-        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:408
+        /// `NoSessions == [client \in {} |-> [number |-> 0, outcome |-> NoOutcome]]`, store.tla:409
         pub fn no_sessions(&self) -> rt::Eval<rt::Function<i64, Session>> {
             rt::function(
                 &rt::Set::<i64>::new(),
@@ -2865,7 +2866,7 @@ mod model {
             )
         }
 
-        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
+        /// `Without(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:254
         pub fn without(
             &self,
             f: rt::Function<i64, Lease>,
@@ -2874,7 +2875,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
+        /// `Without2(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:254
         pub fn without2(
             &self,
             f: rt::Function<rt::Str, Meta>,
@@ -2883,7 +2884,7 @@ mod model {
             rt::without(f, keys)
         }
 
-        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:253
+        /// `Without3(f, keys) == [key \in (DOMAIN f) \ keys |-> f[key]]`, store.tla:254
         pub fn without3(
             &self,
             f: rt::Function<Blob, Content>,

@@ -34,7 +34,7 @@ pub(crate) struct DataDirectory {
 }
 
 impl DataDirectory {
-    /// Opens the directory, after creating it or migrating the data of an earlier release.
+    /// Opens the directory, after creating it if necessary. The data of an earlier release is converted in memory.
     pub(crate) fn open(settings: &ConsensusSettings, constants: &Arc<Constants>) -> Result<Self> {
         let (directory, path) = (&settings.data, settings.data.join("log"));
         host::disk().create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
@@ -55,7 +55,7 @@ impl DataDirectory {
         open().with_context(|| format!("cannot open {}", path.display()))
     }
 
-    /// Completes the migration of an earlier release's data, if any. That release cannot open the directory afterwards.
+    /// Stores the converted data of an earlier release, if any. This cannot be undone.
     pub(crate) async fn finish_migration(&mut self) -> Result<()> {
         self.released_log.move_to(&self.raft_log).await
     }

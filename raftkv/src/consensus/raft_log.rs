@@ -2,7 +2,8 @@
 //!
 //! As separate durable variables, each new snapshot would log the changes of the state machine, which repeat every value
 //! of the Raft log up to three times. Here a snapshot logs only its position. Recovery derives it again from the entries,
-//! with the model's own operators, so the model sees the values that it wrote.
+//! with the model's own operators, so the model sees the values that it wrote. A later release must therefore apply
+//! stored entries with the same effect.
 
 mod stored;
 #[cfg(test)]
@@ -19,7 +20,7 @@ use mpcal_runtime::{
 use parking_lot::Mutex;
 
 pub(crate) use self::stored::Contents;
-use self::stored::Stored;
+use self::stored::StoredLog;
 use crate::raft::{Constants, Entry, Snapshot};
 
 /// A server's snapshot and log. Clones refer to the same resource.
@@ -33,7 +34,7 @@ struct RaftLogCell {
 }
 
 #[derive(Default)]
-struct Staged {
+struct Staging {
     /// The contents that the critical section last read or wrote.
     contents: Option<Arc<Contents>>,
     is_written: bool,
@@ -42,7 +43,7 @@ struct Staged {
 impl RaftLog {
     /// Opens the resource with the contents stored in `wal`, or with `initial` if none are stored.
     pub(crate) fn open(wal: &Wal, constants: &Arc<Constants>, initial: Contents) -> Result<Self> {
-        let stored = Stored::new(initial.clone()).replaying_with(constants);
+        let stored = StoredLog::new(initial.clone()).replaying_with(constants);
         let handle = DurableHandle::open(wal, "raft", stored, |_| RaftLogCell {
             header: CellHeader::new(),
             constants: constants.clone(),
@@ -65,28 +66,28 @@ impl RaftLog {
     }
 
     /// Returns the model's variable `snapshot`.
-    pub(crate) fn snapshot(&self) -> Part<Snapshot> {
-        Part { whole: self.clone(), get: |contents| &contents.snapshot, get_mut: |contents| &mut contents.snapshot }
+    pub(crate) fn snapshot(&self) -> Variable<Snapshot> {
+        Variable { whole: self.clone(), get: |contents| &contents.snapshot, get_mut: |contents| &mut contents.snapshot }
     }
 
     /// Returns the model's variable `log`.
-    pub(crate) fn log(&self) -> Part<Seq<Entry>> {
-        Part { whole: self.clone(), get: |contents| &contents.log, get_mut: |contents| &mut contents.log }
+    pub(crate) fn log(&self) -> Variable<Seq<Entry>> {
+        Variable { whole: self.clone(), get: |contents| &contents.log, get_mut: |contents| &mut contents.log }
     }
 }
 
 impl Cell for RaftLogCell {
-    type Staged = Staged;
+    type Staged = Staging;
 
     fn core(&self) -> &Arc<CellHeader> {
         &self.header
     }
 
-    fn is_only_read(&self, staged: &Staged) -> bool {
+    fn is_only_read(&self, staged: &Staging) -> bool {
         !staged.is_written
     }
 
-    fn commit(&self, staged: &mut Staged) {
+    fn commit(&self, staged: &mut Staging) {
         if let Some(mut contents) = staged.contents.take().filter(|_| staged.is_written) {
             // The next edit is then found without comparing entries.
             Arc::make_mut(&mut contents).log.mark();
@@ -97,9 +98,9 @@ impl Cell for RaftLogCell {
 }
 
 impl DurableCell for RaftLogCell {
-    type State = Stored;
+    type State = StoredLog;
 
-    fn next_state(&self, staged: &Staged, stored: &Stored) -> Option<Stored> {
+    fn next_state(&self, staged: &Staging, stored: &StoredLog) -> Option<StoredLog> {
         let later = staged.contents.as_ref().filter(|_| staged.is_written)?;
         let earlier = self.committed.lock().clone();
         Some(stored.followed_by(&earlier, later, &self.constants))
@@ -107,15 +108,15 @@ impl DurableCell for RaftLogCell {
 }
 
 /// One of the two variables of a [`RaftLog`].
-pub(crate) struct Part<T> {
+pub(crate) struct Variable<T> {
     whole: RaftLog,
     get: fn(&Contents) -> &T,
     get_mut: fn(&mut Contents) -> &mut T,
 }
 
-impl<T: Data> PlainVariable for Part<T> {}
+impl<T: Data> PlainVariable for Variable<T> {}
 
-impl<T: Data> MappingMacro for Part<T> {
+impl<T: Data> MappingMacro for Variable<T> {
     type Index = ();
     type Read = T;
     type Write = T;

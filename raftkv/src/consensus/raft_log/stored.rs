@@ -1,8 +1,8 @@
 //! The stored form of a snapshot and its log: their contents at some time, and the edits since.
 //!
 //! A compaction of the write-ahead log stores the current contents without edits. It runs beside later commits and may
-//! fail, so an edit must have the same effect after either form. Edits are therefore entries of a function, whose deltas
-//! do not depend on its other entries.
+//! fail, so an edit must have the same effect after either form. Each edit is therefore logged as a new key of a map, which
+//! applies whether or not the earlier keys are still there.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -22,9 +22,12 @@ pub(crate) struct Contents {
     pub log: Seq<Entry>,
 }
 
-/// A change of the contents: the snapshot's new `index` and `from`, the number of entries after `from` that stay, and
-/// the entries that follow them.
-type Edit = (i64, i64, i64, Seq<Entry>);
+/// A change of the contents: the snapshot's new position, the number of entries after its `from` that stay, and the
+/// entries that follow them.
+type Edit = (Position, i64, Seq<Entry>);
+
+/// A snapshot's `index` and `from`, and the value of the constant `Sessions` with which its entries were applied.
+type Position = (i64, i64, i64);
 
 impl Contents {
     /// Returns the index of the last entry.
@@ -32,13 +35,16 @@ impl Contents {
         self.snapshot.from + self.log.len() as i64
     }
 
-    /// Returns the edit that leads to `later`, or `None` if the snapshot of `later` does not follow from this log.
+    /// Returns the edit that leads to `later`, or `None` if the snapshot of `later` may not follow from this log.
     ///
-    /// A snapshot from the leader follows from the log if their terms agree at its index, by Raft's log matching
-    /// property. The state machines need no comparison.
+    /// The leader's snapshot has `from == index`, which a server's own has only if it retains no entries. In that case,
+    /// it follows from the log if their terms agree at its index, by Raft's log matching property.
     fn edit_to(&self, later: &Self, constants: &Constants) -> Option<Edit> {
         let (old, new) = (&self.snapshot, &later.snapshot);
         if !(old.index..=self.last()).contains(&new.index) || !(old.from..=new.index).contains(&new.from) {
+            return None;
+        }
+        if new.index > old.index && new.from == new.index && constants.keep > 0 {
             return None;
         }
         let start = |snapshot: &Snapshot| (snapshot.term, snapshot.end, snapshot.configuration.clone());
@@ -50,24 +56,25 @@ impl Contents {
         let kept = if dropped as i64 == new.from - old.from { kept } else { 0 };
         // A first snapshot can have the same position as no snapshot, but another state machine.
         let is_derived = expected == start(new) && (new.index > 0 || new.machine == old.machine);
-        is_derived.then(|| (new.index, new.from, kept as i64, later.log.part(kept, later.log.len())))
+        let position = (new.index, new.from, constants.sessions);
+        is_derived.then(|| (position, kept as i64, later.log.part(kept, later.log.len())))
     }
 }
 
 /// The value that the write-ahead log holds.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(super) struct Stored {
+pub(super) struct StoredLog {
     /// The edits that `log` and `snapshot` do not reflect yet, in order.
     edits: Function<i64, Edit>,
     log: Seq<Entry>,
     snapshot: Snapshot,
     #[serde(skip)]
-    volatile: Volatile,
+    replay_state: ReplayState,
 }
 
-/// The part of a [`Stored`] that is neither stored nor compared.
+/// The part of a [`StoredLog`] that is neither stored nor compared.
 #[derive(Clone, Default)]
-struct Volatile {
+struct ReplayState {
     /// The model's constants. A value that was converted from another schema has none.
     constants: Option<Arc<Constants>>,
     /// The key of the last edit that the contents reflect.
@@ -76,14 +83,14 @@ struct Volatile {
     last_edit: Option<Edit>,
 }
 
-impl Stored {
+impl StoredLog {
     pub(super) fn new(Contents { snapshot, log }: Contents) -> Self {
-        Self { edits: Function::new(), log, snapshot, volatile: Volatile::default() }
+        Self { edits: Function::new(), log, snapshot, replay_state: ReplayState::default() }
     }
 
     /// Makes this value apply each edit as soon as it is read, so that recovery need not hold them all in memory.
     pub(super) fn replaying_with(mut self, constants: &Arc<Constants>) -> Self {
-        self.volatile.constants = Some(constants.clone());
+        self.replay_state.constants = Some(constants.clone());
         self
     }
 
@@ -97,15 +104,16 @@ impl Stored {
 
     /// Returns the value to store when the contents of this one, `earlier`, become `later`.
     pub(super) fn followed_by(&self, earlier: &Contents, later: &Contents, constants: &Constants) -> Self {
-        let last_key = self.edits.keys().last().unwrap_or(self.volatile.last_key) + 1;
-        let volatile = Volatile { constants: None, last_key, last_edit: earlier.edit_to(later, constants) };
-        Self { volatile, ..Self::new(later.clone()) }
+        let last_key = self.edits.keys().last().unwrap_or(self.replay_state.last_key) + 1;
+        let replay_state = ReplayState { constants: None, last_key, last_edit: earlier.edit_to(later, constants) };
+        Self { replay_state, ..Self::new(later.clone()) }
     }
 
     fn replay(&mut self, constants: &Constants) -> Eval<()> {
-        for (key, (index, from, kept, added)) in std::mem::take(&mut self.edits).iter() {
+        for (key, ((index, from, sessions), kept, added)) in std::mem::take(&mut self.edits).iter() {
             let (snapshot, log) = (&mut self.snapshot, &mut self.log);
             if *index > snapshot.index {
+                let constants = Constants { sessions: *sessions, ..constants.clone() };
                 let mut machine = std::mem::replace(&mut snapshot.machine, constants.new_machine()?);
                 for at in snapshot.index + 1..=*index {
                     machine = constants.carry_out(machine, at, &log.at(at - snapshot.from)?.request)?;
@@ -118,13 +126,13 @@ impl Stored {
                 *log = retained;
             }
             log.append(added);
-            self.volatile.last_key = key;
+            self.replay_state.last_key = key;
         }
         Ok(())
     }
 }
 
-impl Data for Stored {
+impl Data for StoredLog {
     const HAS_PARTS: bool = true;
 
     fn schema() -> Option<Schema> {
@@ -146,10 +154,10 @@ impl Data for Stored {
         Ok(Self { edits: Data::from_value(value.field("edits")?)?, ..Self::new(contents) })
     }
 
-    /// Writes the last edit if there is one. `earlier` must then be the value that [`Stored::followed_by`] was called on.
+    /// Writes the last edit if there is one. `earlier` must then be the value that [`StoredLog::followed_by`] was called on.
     fn tell(&self, earlier: Option<&Self>, sink: &mut impl Changes) {
-        if let Some(edit) = self.volatile.last_edit.as_ref().filter(|_| earlier.is_some()) {
-            let edits: Function<i64, Edit> = [(self.volatile.last_key, edit.clone())].into_iter().collect();
+        if let Some(edit) = self.replay_state.last_edit.as_ref().filter(|_| earlier.is_some()) {
+            let edits: Function<i64, Edit> = [(self.replay_state.last_key, edit.clone())].into_iter().collect();
             sink.fields(false);
             return sink.field("edits", &edits, Some(&Function::new()));
         }
@@ -167,39 +175,39 @@ impl Data for Stored {
             "log" => self.log.take_in(change.change()?),
             "edits" => {
                 self.edits.take_in(change.change()?)?;
-                self.volatile.constants.clone().map_or(Some(()), |constants| self.replay(&constants).ok())
+                self.replay_state.constants.clone().map_or(Some(()), |constants| self.replay(&constants).ok())
             }
             _ => None,
         }
     }
 }
 
-impl fmt::Debug for Volatile {
+impl fmt::Debug for ReplayState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Volatile").finish_non_exhaustive()
+        f.debug_struct("ReplayState").finish_non_exhaustive()
     }
 }
 
-impl PartialEq for Volatile {
+impl PartialEq for ReplayState {
     fn eq(&self, _: &Self) -> bool {
         true
     }
 }
 
-impl Eq for Volatile {}
+impl Eq for ReplayState {}
 
-impl PartialOrd for Volatile {
+impl PartialOrd for ReplayState {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Volatile {
+impl Ord for ReplayState {
     fn cmp(&self, _: &Self) -> Ordering {
         Ordering::Equal
     }
 }
 
-impl Hash for Volatile {
+impl Hash for ReplayState {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }

@@ -20,8 +20,8 @@ struct Server {
 
 impl Server {
     /// Opens the log. If `converts`, it is read as if its types had changed.
-    fn open(directory: &Path, compact_at: u64, converts: bool) -> Self {
-        let constants = Arc::new(defaults::client_constants(3));
+    fn open(directory: &Path, compact_at: u64, converts: bool, constants: Constants) -> Self {
+        let constants = Arc::new(constants);
         let wal = Wal::open(directory.join("log"), &WalConfig { compact_at, ..WalConfig::default() }).unwrap();
         if converts {
             wal.migrate("raft", 1, |value: Value| Ok(value)).unwrap();
@@ -62,11 +62,16 @@ impl Server {
     }
 }
 
+fn constants(keep: i64, sessions: i64) -> Constants {
+    Constants { keep, sessions, ..defaults::client_constants(3) }
+}
+
+/// The number of sessions changes with each restart, which must not change an existing snapshot.
 #[tokio::test]
 async fn random_edits_survive_restarts_compactions_and_conversion() {
-    for (seed, compact_at) in [(1, 1 << 30), (2, 2048), (3, 1 << 30), (4, 16_384)] {
+    for (seed, compact_at, keep) in [(1, 1 << 30, 0), (2, 2048, 0), (3, 1 << 30, 5), (4, 16_384, 5)] {
         let (directory, mut random) = (tempfile::tempdir().unwrap(), fastrand::Rng::with_seed(seed));
-        let mut server = Server::open(directory.path(), compact_at, false);
+        let mut server = Server::open(directory.path(), compact_at, false, constants(keep, 10));
         for term in 1..=120 {
             let now = server.raft_log.load();
             let (Snapshot { index, from, .. }, last) = (&now.snapshot, now.last());
@@ -86,7 +91,8 @@ async fn random_edits_survive_restarts_compactions_and_conversion() {
             server.write(&later).await;
             if term % 15 == 0 {
                 server.wal.close().await.unwrap();
-                server = Server::open(directory.path(), compact_at, term >= 60);
+                server =
+                    Server::open(directory.path(), compact_at, term >= 60, constants(keep, [10, 1][term as usize % 2]));
                 assert_eq!(*server.raft_log.load(), later, "seed {seed}, step {term}");
             }
         }
@@ -94,9 +100,21 @@ async fn random_edits_survive_restarts_compactions_and_conversion() {
 }
 
 #[tokio::test]
+async fn a_snapshot_from_the_leader_replaces_the_state_of_a_matching_log() {
+    let directory = tempfile::tempdir().unwrap();
+    let server = Server::open(directory.path(), 1 << 30, false, constants(5, 10));
+    server.write(&server.appended(0, 1, 4, 10)).await;
+    let mut installed = server.compacted(&server.raft_log.load(), 3, 3);
+    installed.snapshot.machine.bulk += 1;
+    server.write(&installed).await;
+    server.wal.close().await.unwrap();
+    assert_eq!(*Server::open(directory.path(), 1 << 30, false, constants(5, 10)).raft_log.load(), installed);
+}
+
+#[tokio::test]
 async fn each_value_is_written_once() {
     let directory = tempfile::tempdir().unwrap();
-    let server = Server::open(directory.path(), 1 << 30, false);
+    let server = Server::open(directory.path(), 1 << 30, false, constants(5, 10));
     for batch in 0..20 {
         server.write(&server.appended(10 * batch, 1, 10, 10_000)).await;
         server.write(&server.compacted(&server.raft_log.load(), 10 * batch + 10, 10 * batch + 5)).await;
