@@ -307,7 +307,7 @@ impl<T: Item + PartialEq> PartialEq for List<T> {
 
 impl<T: Item> FromIterator<T> for List<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
-        let (mut list, mut items) = (Self::new(), items.into_iter());
+        let (mut list, mut items) = (Self::new(), items.into_iter().fuse());
         loop {
             let chunk: Vec<T> = items.by_ref().take(Self::CHUNK).collect();
             if chunk.is_empty() {
@@ -341,6 +341,12 @@ mod tests {
         compare::<4>();
         compare::<8>();
         compare::<16>();
+    }
+
+    #[test]
+    fn collecting_stops_at_the_first_end_of_an_iterator() {
+        let list: List<_> = [1, 2, -1, 3].into_iter().map_while(|n| (n > 0).then_some(n)).collect();
+        assert!(list.iter().eq(&[1, 2]));
     }
 
     /// Applies random operations to a list and a `Vec`, and checks that they agree and that saved clones do not change.
