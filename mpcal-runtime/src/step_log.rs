@@ -71,7 +71,7 @@ struct StepLogWriter {
 impl StepLog {
     /// Creates a step log at `path`, replacing any existing file.
     ///
-    /// On Linux, the start of the file is mapped into memory. Truncating the file while the log is open therefore kills
+    /// On 64-bit Linux, the start of the file is mapped into memory. Truncating the file while the log is open therefore kills
     /// the process with `SIGBUS`. Renaming or deleting it is safe.
     ///
     /// # Errors
@@ -196,7 +196,7 @@ pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> Message
     MessageId { stream: hasher.finish() as u32, number }
 }
 
-/// A hasher for the stream of a message. Unlike the standard one, it is the same in every build, and quick for integers.
+/// A hasher for the stream of a message. Unlike the standard one, it is quick for integers.
 struct StreamHasher(u64);
 
 impl Hasher for StreamHasher {

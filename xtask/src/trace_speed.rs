@@ -124,8 +124,7 @@ fn validate(
     extra: &str,
 ) -> Result<bool> {
     check.args(["--message-format", "json", "--config"]).arg(directory.join("trace.cfg")).arg(model);
-    let logs = directory.join("steps");
-    check.arg(&logs);
+    check.arg(directory.join("steps"));
     let mut timed = |_| {
         let start = Instant::now();
         check.output().map(|output| (start.elapsed().as_secs_f64(), output)).context("cannot run mpcal-build")
@@ -136,9 +135,7 @@ fn validate(
     let steps = steps.with_context(|| {
         format!("{name}: {}", String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()))
     })?;
-    let bytes: u64 = fs::read_dir(logs)?.flatten().flat_map(|log| log.metadata()).map(|log| log.len()).sum();
-    let (speed, size) = (steps / seconds, bytes as f64 / steps);
-    println!("| `{name}` | {verdict} | {steps} | {seconds:.2} s | {speed:.0} | {size:.0} |{extra}");
+    println!("| `{name}` | {verdict} | {steps} | {seconds:.2} s | {:.0} |{extra}", steps / seconds);
     Ok(verdict == "explained")
 }
 
@@ -157,8 +154,8 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
     let check = |flags: &str| (command(&checker, &format!("trace check {flags}")), arguments.rounds);
 
     let (overhead, lines) = if arguments.overhead > 0 { (" throughput lost |", " --- |") } else { ("", "") };
-    println!("| run | verdict | steps | validation | steps per second | bytes per step |{overhead}");
-    println!("| --- | --- | --- | --- | --- | --- |{lines}");
+    println!("| run | verdict | steps | validation | steps per second |{overhead}");
+    println!("| --- | --- | --- | --- | --- |{lines}");
     let stored = root().join("tests/fixtures/traces");
     let is_accepted = validate("stored mismatch", check("--open wishes"), &stored.join("chain.tla"), &stored, "")?;
     let mut wrong = Vec::from_iter(is_accepted.then_some("stored mismatch"));

@@ -1,7 +1,7 @@
 //! The file of a step log. Frames go to its memory-mapped [tail](mpcal_values::steps::tail) at once, and to its compressed
-//! stream when the tail is full. A file that cannot be mapped has no tail, and costs a system call for each step.
+//! stream when the tail is full. If the file cannot be mapped, each step goes to the stream, with a system call.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
@@ -28,6 +28,10 @@ pub(super) struct StepFile {
 
 impl StepFile {
     pub(super) fn create(path: &Path) -> io::Result<Self> {
+        // Truncating the file instead would kill a process that still has it mapped.
+        if path.symlink_metadata().is_ok_and(|metadata| metadata.is_file()) {
+            let _ = fs::remove_file(path);
+        }
         let mut file = crate::host::create_private_file(path)?;
         file.write_all(HEAD)?;
         let mapping = Mapping::of(&mut file, path)?;

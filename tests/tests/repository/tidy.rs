@@ -45,7 +45,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ),
         ("rmp_serde::", &["mpcal-values/src/value/opaque/codec.rs"]),
         ("xxhash_rust::", &["mpcal-values/src/value/opaque/name.rs"]),
-        ("lz4_flex::", &["mpcal-runtime/src/step_log.rs"]),
+        ("lz4_flex::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),
         ("arcstr::", &["mpcal-values/src/value/text.rs"]),
         ("simdutf8::", &["mpcal-values/src/value/text.rs"]),

@@ -178,10 +178,10 @@ async fn a_step_log_with_many_large_values_is_small_and_valid() {
     let path = directory.path().join("node.steps");
     let mut node = Node::new();
     node.record(&StepLog::create(&path).unwrap());
-    let requests = (0..20).flat_map(|n| [put(n, payload(n as u64, 2000)), get(n / 2)]).collect();
+    let requests = (0..20).flat_map(|n| [put(n, payload(n as u64, 20_000)), get(n / 2)]).collect();
     run_locally(node, requests).await;
     let bytes = std::fs::read(&path).unwrap();
-    assert!(bytes.len() < 20 * 2000 / 3, "{} bytes", bytes.len());
+    assert!(bytes.len() < 20 * 20_000 / 5, "{} bytes", bytes.len());
 
     let mut recording = Recording::read(&[("node.steps".to_owned(), bytes)]).unwrap();
     assert_eq!(recording.opaque_values().len(), 20 + 20 + 3);
