@@ -8,10 +8,9 @@ use crate::{model, store};
 
 /// The maximum number of log entries that the leader sends to a follower without an acknowledgement.
 const WINDOW: i64 = 256;
-/// The maximum number of Raft log entries that a server applies to its store in one atomic step. Clients
-/// work on the replies to one batch while the server applies the next. The limit also bounds the recursion of
-/// `CarryOutFrom`.
-const BATCH: i64 = 32;
+/// The maximum number of Raft log entries that a server applies to its store in one atomic step. It bounds the
+/// recursion of `CarryOutFrom`.
+const BATCH: i64 = 64;
 /// The maximum size of the entries that the leader sends to a follower without an acknowledgement, in bytes.
 const WINDOW_BYTES: i64 = 4 << 20;
 /// The maximum size of the entries that a server applies in one step, in bytes.
