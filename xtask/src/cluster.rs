@@ -95,10 +95,9 @@ impl Drop for Cluster {
 }
 
 impl Cluster {
-    /// Starts the servers with empty data directories, and waits until the cluster answers a request. raftkv
-    /// must have been built with the cargo profile `profile`.
-    pub(crate) fn start(system: System, profile: &str) -> Result<Self> {
-        let program = root().join("target").join(profile).join("raftkv");
+    /// Starts the servers with empty data directories, and waits until the cluster answers a request. `program`
+    /// is the raftkv binary.
+    pub(crate) fn start(system: System, program: &Path) -> Result<Self> {
         // Use `target`, so that both systems write to the same disk. The temporary directory may be on another device.
         let directory = root().join("target/compare-etcd").join(system.name());
         let _ = fs::remove_dir_all(&directory);
@@ -108,10 +107,10 @@ impl Cluster {
         let (as_etcd, own) = clients.split_at(SERVERS);
         let commands = match system {
             System::Etcd => etcd(&directory, peers, as_etcd),
-            System::RaftkvAsEtcd | System::Raftkv => raftkv(&program, &directory, peers, own, as_etcd)?,
+            System::RaftkvAsEtcd | System::Raftkv => raftkv(program, &directory, peers, own, as_etcd)?,
         };
         let endpoints = if system == System::Raftkv { own } else { as_etcd }.to_vec();
-        let mut cluster = Self { system, program, servers: Vec::new(), endpoints, directory };
+        let mut cluster = Self { system, program: program.to_owned(), servers: Vec::new(), endpoints, directory };
         for (number, mut command) in (1..).zip(commands) {
             let log = File::create(cluster.directory.join(format!("{number}.log")))?;
             command.stdout(log.try_clone()?).stderr(log);
@@ -129,6 +128,18 @@ impl Cluster {
             sleep(Duration::from_millis(200));
         }
         Ok(cluster)
+    }
+
+    /// Stops the servers with `SIGTERM`, and waits until they have exited.
+    pub(crate) fn shut_down(mut self) -> Result<()> {
+        for server in &mut self.servers {
+            // `kill` is not a program on every system.
+            let signalled = command("sh", "-c").arg(format!("kill {}", server.id())).status()?;
+            ensure!(signalled.success(), "cannot stop a server");
+            let status = server.wait()?;
+            ensure!(status.success(), "a server failed: {status}");
+        }
+        Ok(())
     }
 
     fn client(&self, placement: Placement, options: &str) -> Result<Command> {

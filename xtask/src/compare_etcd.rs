@@ -3,6 +3,7 @@
 //! Both systems fsync before they respond, which is their default. `raftkv bench` measures both through etcd's API.
 //! Each workload runs on one system directly after the other, so that a change in the machine's speed affects both.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -10,7 +11,7 @@ use clap::Args;
 
 use crate::baseline;
 use crate::cluster::{Cluster, Placement, System};
-use crate::repository::{cargo, run};
+use crate::repository::{cargo, run, target_directory};
 
 /// The workloads, each with its options for `raftkv bench`.
 const WORKLOADS: [(&str, &str); 9] = [
@@ -42,6 +43,9 @@ pub(crate) struct Arguments {
     /// The cargo profile with which raftkv is built
     #[arg(long, default_value = "release", value_parser = ["release", "dist"])]
     profile: String,
+    /// Measure this raftkv binary instead of building one
+    #[arg(long, value_name = "PATH", conflicts_with = "profile")]
+    raftkv: Option<PathBuf>,
     /// Run only the workloads whose names start with one of these words, such as `put,get`
     #[arg(long, value_name = "WORDS", value_delimiter = ',')]
     only: Vec<String>,
@@ -55,11 +59,17 @@ struct Row {
 
 /// Runs the benchmarks and prints the results as a Markdown table.
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
-    run(&mut cargo(&format!("build --profile {} --package raftkv", arguments.profile)))?;
+    let program = match &arguments.raftkv {
+        Some(path) => path.canonicalize().with_context(|| format!("cannot find {}", path.display()))?,
+        None => {
+            run(&mut cargo(&format!("build --profile {} --package raftkv", arguments.profile)))?;
+            target_directory().join(&arguments.profile).join("raftkv")
+        }
+    };
     let mut rounds = Vec::new();
     for round in 1..=arguments.rounds {
         eprintln!("round {round} of {}", arguments.rounds);
-        rounds.push(measure(arguments)?);
+        rounds.push(measure(arguments, &program)?);
     }
     println!("| | etcd, leader | raftkv, leader | ratio | etcd, spread | raftkv, spread | ratio |");
     println!("| --- | --- | --- | --- | --- | --- | --- |");
@@ -80,9 +90,8 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
 }
 
 /// Runs one round of all measurements on new clusters.
-fn measure(arguments: &Arguments) -> Result<Vec<Row>> {
-    let profile = &arguments.profile;
-    let start = || anyhow::Ok([Cluster::start(System::Etcd, profile)?, Cluster::start(System::RaftkvAsEtcd, profile)?]);
+fn measure(arguments: &Arguments, program: &Path) -> Result<Vec<Row>> {
+    let start = || anyhow::Ok([Cluster::start(System::Etcd, program)?, Cluster::start(System::RaftkvAsEtcd, program)?]);
     let is_selected =
         |name: &str| arguments.only.is_empty() || arguments.only.iter().any(|word| name.starts_with(word));
     let (mut clusters, mut rows) = (start()?, Vec::new());

@@ -5,14 +5,14 @@ pub(crate) mod rustdoc;
 mod signature;
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::{env, fs};
 
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
-use crate::repository::{self, cargo, command, root, run};
+use crate::repository::{self, cargo, command, root, run, target_directory};
 
 /// The release whose public API is frozen.
 const BASELINE: &str = "b166118";
@@ -115,7 +115,7 @@ fn frozen(release: &str) -> PathBuf {
 
 /// Returns the target directory that all builds of this module share.
 fn target() -> PathBuf {
-    env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), |target| root().join(target)).join("compat")
+    target_directory().join("compat")
 }
 
 /// Returns a cargo command for a workspace. All builds have the same settings, so that they reuse each other's

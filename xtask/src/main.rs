@@ -19,6 +19,7 @@ mod install;
 mod mutants;
 mod nightly;
 mod page;
+mod pgo;
 mod pictures;
 mod repository;
 mod test;
@@ -139,6 +140,11 @@ enum Task {
     ///
     /// Needs `etcd` and `etcdctl`: on Debian, the packages etcd-server and etcd-client.
     CompareEtcd(compare_etcd::Arguments),
+    /// Build raftkv with profile-guided optimization, as target/pgo/raftkv
+    ///
+    /// Compiles raftkv twice, and runs three servers on loopback in between. Needs a Unix system and `llvm-profdata`,
+    /// which `rustup component add llvm-tools` installs.
+    Pgo,
     /// Run kube-apiserver on three raftkv servers with mutual TLS, inject faults, and check that no object and no watch
     /// event is lost or repeated
     ///
@@ -172,6 +178,7 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::Pictures { only } => pictures::redraw(&only),
         Task::CompareRoutes(arguments) => compare_routes::compare(&arguments),
         Task::CompareEtcd(arguments) => compare_etcd::compare(&arguments),
+        Task::Pgo => pgo::build(),
         Task::Kubernetes(kubernetes) => kubernetes.run(),
         Task::EtcdClients(clients) => clients.run(),
     }

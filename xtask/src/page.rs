@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 use clap::{Args, Subcommand};
 
-use crate::repository::{built, cargo, command, root, run};
+use crate::repository::{built, cargo, command, root, run, target_directory};
 
 /// The test that leaves the page of a failed simulation in cargo's temporary directory.
 const SIMULATION_TEST: &str = "--test checker a_failed_simulation_writes_a_page";
@@ -82,7 +82,7 @@ fn prepare(install_chromium: bool) -> Result<()> {
 }
 
 fn test(command: &Path, simulation: Option<PathBuf>) -> Result<()> {
-    let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from);
+    let target = target_directory();
     let simulation = simulation.unwrap_or_else(|| target.join("tmp/simulation.html"));
     ensure!(command.is_file(), "{} does not exist: build it first", command.display());
     ensure!(

@@ -10,7 +10,7 @@ use anyhow::{ensure, Context, Result};
 use clap::ValueEnum;
 
 use crate::cluster::{Cluster, Placement, System};
-use crate::repository::{built, cargo, command, root, run};
+use crate::repository::{built, cargo, command, root, run, target_directory};
 
 /// The directory of the pictures, relative to the repository root.
 const DIRECTORY: &str = "docs/pictures";
@@ -70,7 +70,7 @@ fn counterexample() -> Result<()> {
 fn latencies() -> Result<()> {
     run(&mut cargo("build --release --package raftkv"))?;
     let plot = format!("{DIRECTORY}/latencies.svg");
-    Cluster::start(System::Raftkv, "release")?
+    Cluster::start(System::Raftkv, &target_directory().join("release/raftkv"))?
         .bench(Placement::Spread, &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"))?;
     run(command("git", "status --short").arg(DIRECTORY))
 }

@@ -40,10 +40,14 @@ pub(crate) fn published() -> Result<Vec<String>> {
     Ok(names.filter(|name| name.starts_with("mpcal-")).collect())
 }
 
+/// Returns cargo's build directory.
+pub(crate) fn target_directory() -> PathBuf {
+    root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or("target".into()))
+}
+
 /// Returns the path of the debug build of a workspace binary. This function does not build it.
 pub(crate) fn built(name: &OsStr) -> PathBuf {
-    let target = env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from);
-    target.join("debug").join(name).with_extension(env::consts::EXE_EXTENSION)
+    target_directory().join("debug").join(name).with_extension(env::consts::EXE_EXTENSION)
 }
 
 /// Returns the models of an example: its `.tla` files that contain an MPCal block.

@@ -9,7 +9,7 @@ use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
 use crate::compare_tlc::median;
-use crate::repository::{cargo, command, root, run};
+use crate::repository::{cargo, command, root, run, target_directory};
 
 /// The arguments of `cargo xtask trace-speed`.
 #[derive(clap::Args)]
@@ -144,7 +144,7 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
     let is_selected = |run: &&Run| arguments.only.is_empty() || arguments.only.iter().any(|name| name == run.program());
     let runs: Vec<_> = RUNS.iter().filter(is_selected).collect();
     ensure!(!runs.is_empty(), "no example has one of these names: {}", arguments.only.join(", "));
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from);
+    let target = target_directory();
     if arguments.checker.is_none() {
         let packages = runs.iter().map(|run| format!("--package={}", run.program()));
         run(cargo("build --release --locked --package=mpcal-build").args(packages))?;

@@ -1,0 +1,78 @@
+//! `cargo xtask pgo`: builds raftkv with profile-guided optimization.
+//!
+//! An instrumented build serves a mix of workloads, and its branch counts guide a second build.
+
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{ensure, Context, Result};
+
+use crate::cluster::{Cluster, Placement, System};
+use crate::repository::{cargo, command, entries, root, run, target_directory};
+
+/// The training workloads, as options of `raftkv bench`. Code that none of them runs is optimized for size.
+const WORKLOADS: [(System, &str); 8] = [
+    (System::RaftkvAsEtcd, "--mix put --clients 6"),
+    (System::RaftkvAsEtcd, "--mix put --clients 150"),
+    (System::RaftkvAsEtcd, "--mix put --clients 30 --keys 500 --value-size 8000"),
+    (System::RaftkvAsEtcd, "--mix a --clients 30 --keys 500 --watchers 500"),
+    (System::RaftkvAsEtcd, "--mix b --clients 30"),
+    (System::RaftkvAsEtcd, "--mix f --clients 30"),
+    (System::RaftkvAsEtcd, "--mix range --clients 3 --keys 500"),
+    (System::Raftkv, "--mix a --clients 30"),
+];
+/// The duration of each workload, in seconds.
+const SECONDS: u32 = 3;
+
+/// Builds `target/pgo/raftkv`.
+pub(crate) fn build() -> Result<()> {
+    let host = rustc_print("host-tuple")?;
+    let mut merge = command(llvm_profdata(&host)?, "merge --output");
+    let directory = root().join("target/pgo");
+    let (profiles, merged) = (directory.join("profiles"), directory.join("raftkv.profdata"));
+    let _ = fs::remove_dir_all(&profiles);
+    fs::create_dir_all(&profiles)?;
+
+    let instrumented = build_with(&host, &format!("-Cprofile-generate={}", profiles.display()))?;
+    for (system, options) in WORKLOADS {
+        println!("training {}: {options}", system.name());
+        let cluster = Cluster::start(system, &instrumented)?;
+        cluster.bench(Placement::Spread, &format!("{options} --duration {SECONDS}"))?;
+        // A process writes its counts when it exits.
+        cluster.shut_down()?;
+    }
+    run(merge.arg(&merged).args(entries(&profiles)?))?;
+
+    let program = directory.join("raftkv");
+    // A running server may have the old file open.
+    let _ = fs::remove_file(&program);
+    fs::copy(build_with(&host, &format!("-Cprofile-use={}", merged.display()))?, &program)?;
+    println!("built {}", program.display());
+    Ok(())
+}
+
+/// Builds raftkv with the `dist` profile and the rustc option `flag`, and returns the path of the binary.
+fn build_with(host: &str, flag: &str) -> Result<PathBuf> {
+    let inherited = env::var("RUSTFLAGS").unwrap_or_default();
+    let flags: Vec<_> = inherited.split_whitespace().chain([flag]).collect();
+    // With an explicit target, the flags do not apply to build scripts.
+    let mut build = cargo(&format!("build --locked --profile dist --target {host} --package raftkv --bin raftkv"));
+    run(build.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")))?;
+    Ok(target_directory().join(host).join("dist/raftkv"))
+}
+
+/// Returns the toolchain's `llvm-profdata`, or else the one on the `PATH`.
+fn llvm_profdata(host: &str) -> Result<PathBuf> {
+    let bundled = Path::new(&rustc_print("sysroot")?).join("lib/rustlib").join(host).join("bin/llvm-profdata");
+    let runs = |program: &PathBuf| command(program, "merge --help").output().is_ok();
+    let found = [bundled, "llvm-profdata".into()].into_iter().find(runs);
+    found.context("cannot find `llvm-profdata`: install it with `rustup component add llvm-tools`")
+}
+
+/// Returns the output of `rustc --print item`.
+fn rustc_print(item: &str) -> Result<String> {
+    let output = command("rustc", &format!("--print {item}")).output().context("cannot run rustc")?;
+    ensure!(output.status.success(), "`rustc --print {item}` failed: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+}
