@@ -27,7 +27,7 @@ const SECONDS: u32 = 3;
 
 /// Builds `target/pgo/raftkv`.
 pub(crate) fn build() -> Result<()> {
-    let host = rustc_print("host-tuple")?;
+    let host = rustc("--print host-tuple")?;
     let mut merge = command(llvm_profdata(&host)?, "merge --output");
     let directory = root().join("target/pgo");
     let (profiles, merged) = (directory.join("profiles"), directory.join("raftkv.profdata"));
@@ -62,17 +62,24 @@ fn build_with(host: &str, flag: &str) -> Result<PathBuf> {
     Ok(target_directory().join(host).join("dist/raftkv"))
 }
 
-/// Returns the toolchain's `llvm-profdata`, or else the one on the `PATH`.
+/// Returns an `llvm-profdata` that can read rustc's profiles: the toolchain's own, or else the one on the `PATH`.
 fn llvm_profdata(host: &str) -> Result<PathBuf> {
-    let bundled = Path::new(&rustc_print("sysroot")?).join("lib/rustlib").join(host).join("bin/llvm-profdata");
-    let runs = |program: &PathBuf| command(program, "merge --help").output().is_ok();
-    let found = [bundled, "llvm-profdata".into()].into_iter().find(runs);
-    found.context("cannot find `llvm-profdata`: install it with `rustup component add llvm-tools`")
+    let description = rustc("--version --verbose")?;
+    let version = description.lines().find_map(|line| line.strip_prefix("LLVM version: ")?.split('.').next());
+    let version = format!("LLVM version {}.", version.context("rustc does not report its LLVM version")?);
+    let has_version = |program: &PathBuf| {
+        let output = command(program, "--version").output();
+        output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(&version))
+    };
+    let bundled = Path::new(&rustc("--print sysroot")?).join("lib/rustlib").join(host).join("bin/llvm-profdata");
+    [bundled, "llvm-profdata".into()].into_iter().find(has_version).with_context(|| {
+        format!("cannot find an `llvm-profdata` of {version}x: install it with `rustup component add llvm-tools`")
+    })
 }
 
-/// Returns the output of `rustc --print item`.
-fn rustc_print(item: &str) -> Result<String> {
-    let output = command("rustc", &format!("--print {item}")).output().context("cannot run rustc")?;
-    ensure!(output.status.success(), "`rustc --print {item}` failed: {}", String::from_utf8_lossy(&output.stderr));
+/// Runs rustc, and returns its output.
+fn rustc(arguments: &str) -> Result<String> {
+    let output = command("rustc", arguments).output().context("cannot run rustc")?;
+    ensure!(output.status.success(), "`rustc {arguments}` failed: {}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?.trim().to_owned())
 }
