@@ -137,7 +137,7 @@ const RUNS: &[Run] = &[
         example: "nested",
         arguments: "--visits 30",
         constants: "NumDesks = 3 Names = {} Visits = 1000",
-        open: &["visits"],
+        open: &["visits", "signatures"],
         without: &["Replica"],
         steps: 60,
         ..RUN
