@@ -71,8 +71,9 @@ struct StepLogWriter {
 impl StepLog {
     /// Creates a step log at `path`, replacing any existing file.
     ///
-    /// On 64-bit Linux, the start of the file is mapped into memory. Truncating the file while the log is open therefore kills
-    /// the process with `SIGBUS`. Renaming or deleting it is safe.
+    /// On 64-bit Linux, the start of the file is mapped into memory. Truncating the file while the log is open
+    /// therefore kills the process with `SIGBUS`. Renaming or deleting it is safe. This function deletes an existing
+    /// file, and truncates it only if `path` is a symbolic link or cannot be deleted.
     ///
     /// # Errors
     /// Fails if the file cannot be created or written.

@@ -17,6 +17,8 @@ use crate::repository::{command, root};
 const SERVERS: usize = 3;
 /// The time that a new cluster may take to answer its first request.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time that a server may take to exit after `SIGTERM`.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time from the start of the failover benchmark until the leader is killed.
 const KILL_DELAY: Duration = Duration::from_secs(2);
 /// The duration of the failover benchmark, in seconds.
@@ -132,12 +134,17 @@ impl Cluster {
 
     /// Stops the servers with `SIGTERM`, and waits until they have exited.
     pub(crate) fn shut_down(mut self) -> Result<()> {
-        for server in &mut self.servers {
-            // `kill` is not a program on every system.
-            let signalled = command("sh", "-c").arg(format!("kill {}", server.id())).status()?;
-            ensure!(signalled.success(), "cannot stop a server");
-            let status = server.wait()?;
-            ensure!(status.success(), "a server failed: {status}");
+        for (number, server) in (1..).zip(&mut self.servers) {
+            // Use the shell's built-in, because some systems have no `kill` binary.
+            command("sh", "-c").arg(format!("kill {}", server.id())).status()?;
+            let started = Instant::now();
+            while server.try_wait()?.is_none() && started.elapsed() < SHUTDOWN_TIMEOUT {
+                sleep(Duration::from_millis(20));
+            }
+            if !server.try_wait()?.is_some_and(|status| status.success()) {
+                let log = fs::read_to_string(self.directory.join(format!("{number}.log")))?;
+                bail!("server {number} did not shut down cleanly within {SHUTDOWN_TIMEOUT:?}; its log is:\n{log}");
+            }
         }
         Ok(())
     }

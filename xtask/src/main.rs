@@ -143,7 +143,8 @@ enum Task {
     /// Build raftkv with profile-guided optimization, as target/pgo/raftkv
     ///
     /// Compiles raftkv twice, and runs three servers on loopback in between. Needs a Unix system and `llvm-profdata`,
-    /// which `rustup component add llvm-tools` installs.
+    /// which `rustup component add llvm-tools` installs. Further options for rustc must be in RUSTFLAGS, because
+    /// those in cargo's configuration do not apply.
     Pgo,
     /// Run kube-apiserver on three raftkv servers with mutual TLS, inject faults, and check that no object and no watch
     /// event is lost or repeated

@@ -27,6 +27,7 @@ const SECONDS: u32 = 3;
 
 /// Builds `target/pgo/raftkv`.
 pub(crate) fn build() -> Result<()> {
+    ensure!(env::var_os("LLVM_PROFILE_FILE").is_none(), "unset LLVM_PROFILE_FILE, which would redirect the profiles");
     let host = rustc("--print host-tuple")?;
     let mut merge = command(llvm_profdata(&host)?, "merge --output");
     let directory = root().join("target/pgo");
@@ -44,10 +45,11 @@ pub(crate) fn build() -> Result<()> {
     }
     run(merge.arg(&merged).args(entries(&profiles)?))?;
 
+    let optimized = build_with(&host, &format!("-Cprofile-use={}", merged.display()))?;
     let program = directory.join("raftkv");
     // A running server may have the old file open.
     let _ = fs::remove_file(&program);
-    fs::copy(build_with(&host, &format!("-Cprofile-use={}", merged.display()))?, &program)?;
+    fs::copy(optimized, &program).with_context(|| format!("cannot write {}", program.display()))?;
     println!("built {}", program.display());
     Ok(())
 }
@@ -66,14 +68,14 @@ fn build_with(host: &str, flag: &str) -> Result<PathBuf> {
 fn llvm_profdata(host: &str) -> Result<PathBuf> {
     let description = rustc("--version --verbose")?;
     let version = description.lines().find_map(|line| line.strip_prefix("LLVM version: ")?.split('.').next());
-    let version = format!("LLVM version {}.", version.context("rustc does not report its LLVM version")?);
+    let version = version.context("rustc does not report its LLVM version")?;
     let has_version = |program: &PathBuf| {
         let output = command(program, "--version").output();
-        output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(&version))
+        output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(&format!("LLVM version {version}.")))
     };
     let bundled = Path::new(&rustc("--print sysroot")?).join("lib/rustlib").join(host).join("bin/llvm-profdata");
     [bundled, "llvm-profdata".into()].into_iter().find(has_version).with_context(|| {
-        format!("cannot find an `llvm-profdata` of {version}x: install it with `rustup component add llvm-tools`")
+        format!("cannot find an `llvm-profdata` for LLVM {version}: install it with `rustup component add llvm-tools`")
     })
 }
 

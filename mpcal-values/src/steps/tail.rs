@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::HEAD;
 
-/// The position in the file of the word that says where the tail starts in the decompressed stream.
+/// The position in the file of the tail's offset in the decompressed stream.
 pub const START_AT: usize = HEAD.len() + PREFIX.len();
 /// The position in the file of the word that holds the length and the checksum of the frames.
 pub const STATE_AT: usize = START_AT + 8;
