@@ -1,5 +1,5 @@
-//! The file of a step log. Frames go to its memory-mapped [tail](mpcal_values::steps::tail) at once, and to its compressed
-//! stream when the tail is full. If the file cannot be mapped, each step goes to the stream, with a system call.
+//! The file of a step log. Frames go to its memory-mapped [`tail`] at once, and to its compressed stream when the tail is
+//! full. If the file cannot be mapped, each step goes to the stream, with a system call.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
