@@ -342,8 +342,9 @@ impl Recorder {
             self.parameters[at].is_logged
                 || self.parameters.iter().any(|entry| entry.is_logged && entry.name == parameter)
         };
-        let is_repeated =
-            is_variable && (is_write || is_logged()) && !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
+        let is_large =
+            || value.item_count() > MAX_REPEATED_VALUE || !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
+        let is_repeated = is_variable && (is_write || is_logged()) && is_large();
         if is_write || !is_repeated {
             let LoggedParameter { number, has_schemas, .. } = self.parameters[at];
             encode_into(&mut self.accesses, &Access::number(number, is_write, !is_repeated));
@@ -370,7 +371,7 @@ impl Recorder {
     /// The first call for a parameter creates that state. `I` is the parameter's index type and `V` is its value type.
     fn parameter_index<I: Data, V: Data>(&mut self, name: &'static str) -> usize {
         let types = TypeId::of::<(I, V)>();
-        let index = self.parameters.iter().position(|entry| entry.types == types && entry.name == name);
+        let index = self.parameters.iter().position(|entry| entry.types == types && is_same(entry.name, name));
         index.unwrap_or_else(|| {
             let (parameter, number) = self.log.parameter::<I, V>(name);
             let has_schemas = (parameter.index != Schema::Value, parameter.value != Schema::Value);
@@ -427,7 +428,7 @@ impl Recorder {
 
     /// Returns the id of `label` in the log.
     fn label(&mut self, label: &'static str) -> u32 {
-        let known = self.labels.iter().find(|(own, _)| *own == label).map(|(_, id)| *id);
+        let known = self.labels.iter().find(|(own, _)| is_same(own, label)).map(|(_, id)| *id);
         known.unwrap_or_else(|| {
             let id = self.log.writer.lock().name(label);
             self.labels.push((label, id));
@@ -451,6 +452,12 @@ impl Drop for Recorder {
             self.log.write_frame(&Frame::Ended(process));
         }
     }
+}
+
+/// Compares two names. Equal ones usually come from one literal, which saves comparing their bytes.
+#[inline]
+fn is_same(a: &str, b: &str) -> bool {
+    std::ptr::eq(a, b) || a == b
 }
 
 /// Appends the encoding of `value` to `out`. If `has_schema` is `true`, the step log describes the value's Rust type,

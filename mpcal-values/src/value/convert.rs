@@ -84,6 +84,12 @@ pub trait Data: Clone + Debug + Eq + Ord + Hash + Serialize + DeserializeOwned +
         None
     }
 
+    /// Returns the number of items, elements or entries of a typed collection, and 0 for any other value.
+    #[doc(hidden)]
+    fn item_count(&self) -> usize {
+        0
+    }
+
     /// `true` if a diff of this type can describe individual items, entries or fields. If `false`, [`tell`](Self::tell)
     /// always writes the whole value.
     const HAS_PARTS: bool = false;
@@ -240,6 +246,9 @@ impl Data for Atom {
 }
 
 impl<T: Data> Data for Seq<T> {
+    fn item_count(&self) -> usize {
+        self.len()
+    }
     fn to_value(&self) -> Value {
         if let Some(items) = clone_if_same_type(self) {
             return Value::Seq(items);
@@ -280,6 +289,9 @@ impl<T: Data> Data for Seq<T> {
 }
 
 impl<T: Data> Data for Set<T> {
+    fn item_count(&self) -> usize {
+        self.len()
+    }
     fn to_value(&self) -> Value {
         if let Some(items) = clone_if_same_type(self) {
             return Value::Set(items);
@@ -320,6 +332,9 @@ impl<T: Data> Data for Set<T> {
 }
 
 impl<K: Data, V: Data> Data for Function<K, V> {
+    fn item_count(&self) -> usize {
+        self.len()
+    }
     fn to_value(&self) -> Value {
         if let Some(entries) = clone_if_same_type(self) {
             return Value::function(entries);
