@@ -35,6 +35,7 @@ mod predicate;
 mod process_encoding;
 mod program;
 mod property_code;
+mod pruning;
 mod section;
 mod section_code;
 mod step_matching;

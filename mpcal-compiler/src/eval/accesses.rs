@@ -3,7 +3,7 @@
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
-use super::program::{Process, Program, VariableLocation};
+use super::program::{Process, Program, Referent, VariableLocation};
 use crate::ir::resolved::{Argument, MappingMacroId, Variable, VariableId, VariableKind};
 
 /// A read or write of a `ref` parameter that the running system logged. It is stored with the model variable that the
@@ -18,6 +18,11 @@ pub(super) struct ResolvedAccess<'r> {
 }
 
 impl ResolvedAccess<'_> {
+    /// Returns `true` if this access has the variable and the mapping macro of `target`.
+    pub(super) fn goes_to(&self, target: &Referent) -> bool {
+        (self.variable, self.mapping) == (target.variable, target.mapping)
+    }
+
     /// Returns `true` if this access and `variable[indices]` overlap: the indices of one are a prefix of the other's.
     pub(super) fn overlaps(&self, variable: VariableId, indices: &[Value]) -> bool {
         self.variable == variable && self.indices.iter().zip(indices).all(|(own, other)| own == other)

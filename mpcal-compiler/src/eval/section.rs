@@ -269,7 +269,7 @@ impl<'r> EvalContext<'r> {
                 self.block(if holds { a } else { b })
             }
             End::Either(arms) => {
-                let chosen = self.choose(arms.len())?;
+                let chosen = self.choose_arm(arms)?;
                 self.record_branch(|| Branch::of_blocks(arms, chosen));
                 self.enter_arm(&arms[chosen]);
                 self.log_either(Site::End(&block.end), chosen, arms.len());
@@ -472,7 +472,7 @@ impl<'r> EvalContext<'r> {
                 self.steps(if holds { a } else { b })?;
             }
             Step::Either(arms) => {
-                let chosen = self.choose(arms.len())?;
+                let chosen = self.choose_arm(arms)?;
                 self.record_branch(|| Branch::of_steps(arms, chosen));
                 self.enter_arm(&arms[chosen]);
                 self.log_either(Site::Step(step), chosen, arms.len());

@@ -1,5 +1,7 @@
 //! [`SectionCode`], the compiled expressions of a model's critical sections, initializers and assumptions.
 
+use std::sync::OnceLock;
+
 use foldhash::HashMap;
 use mpcal_eval::embedded::{Builder, Expressions, Settings};
 
@@ -7,6 +9,7 @@ use super::direct::ConstantOperators;
 use super::inputs::{Input, Inputs};
 use super::lower::{term, Lowering, Target};
 use super::program::Program;
+use super::pruning::ArmAccesses;
 use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Argument, Expr, Initial};
@@ -16,6 +19,8 @@ use crate::ir::resolved::{Argument, Expr, Initial};
 pub(super) struct SectionCode {
     pub(super) expressions: Expressions,
     pub(super) constant_operators: ConstantOperators,
+    /// The table for matching logged steps, once it is needed.
+    pub(super) arm_accesses: OnceLock<ArmAccesses>,
     /// The entry of each outermost expression, by the expression's address in the program.
     entries: HashMap<usize, Entry>,
 }
@@ -82,7 +87,12 @@ impl SectionCode {
         let expressions = builder.finish(&[]);
         // TLC builds every constant, so a difference in one counts even if nothing uses it.
         constants.into_iter().for_each(|constant| drop(expressions.session().evaluate(constant)));
-        Self { expressions, constant_operators: ConstantOperators::new(model, &inputs), entries }
+        Self {
+            expressions,
+            constant_operators: ConstantOperators::new(model, &inputs),
+            arm_accesses: OnceLock::new(),
+            entries,
+        }
     }
 
     /// Returns the compiled form of an outermost expression of the program.

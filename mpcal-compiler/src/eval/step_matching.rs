@@ -128,6 +128,15 @@ impl<'r> StepMatcher<'r> {
         self.spans.get(self.mapped.iter().position(|used| used.position == position)?).copied()
     }
 
+    /// Returns the accesses through mapping macros that the current path has yet to make. Returns none if paths without
+    /// them must run too, because they may explain a mismatch.
+    pub(super) fn required_accesses(&self) -> &[ResolvedAccess<'r>] {
+        match self.is_explaining || self.is_isolated() {
+            true => &[],
+            false => &self.mapped[self.path.matched.len()..],
+        }
+    }
+
     pub(super) fn omits_mapped_value(&self) -> bool {
         self.mapped.iter().any(|used| used.access.value.is_none())
     }
@@ -492,7 +501,8 @@ impl<'r> EvalContext<'r> {
         let Some(matcher) = &self.matcher else { return Ok(None) };
         let (count, effects) = (matcher.path.matched.len(), matcher.effects);
         let is_same = |used: &&ResolvedAccess<'_>| {
-            (used.variable, used.mapping, &used.indices[..]) == (target.variable, target.mapping, indices)
+            used.goes_to(target)
+                && used.indices == indices
                 && used.access.is_write == written.is_some()
                 && (written.is_none() || written == used.access.value.as_ref())
         };

@@ -20,7 +20,7 @@ fn hard_logs_are_validated_correctly() {
     let written = |value| vec![wrote("other", &none, value)];
     let pair = Value::Seq([6, 7].map(int).into_iter().collect());
     let puts = "net := 1; ".repeat(40);
-    let cases: [(&str, &str, Vec<StepSpec>); 4] = [
+    let cases: [(&str, &str, Vec<StepSpec>); 6] = [
         (
             "the model has several initial states",
             "mapping macro Put { read { yield $variable; } write { yield $value; } }
@@ -42,6 +42,25 @@ fn hard_logs_are_validated_correctly() {
              variables net = <<<<>>, <<>>>>;
              process (a = 1) == instance A(ref net[_], ref net[_]) mapping @1[_] via Link mapping @2[_] via Link;",
             vec![("A", 1, "put", vec![wrote("outbox", &int(2), 7)])],
+        ),
+        (
+            "an `either` is followed by accesses that none of its arms makes",
+            "mapping macro Put { read { yield $variable; } write { yield $value; } }
+             archetype A(ref x, ref y, ref other) variables n = 0;
+             { go: either { x := 1; } or { if (n = 0) { either { n := 3; } or { n := 4; }; y := 2; }; }; other := n; }
+             variables x = 0, y = 0, other = 0;
+             process (a = 1) == instance A(ref x, ref y, ref other)
+               mapping x via Put mapping y via Put mapping other via Put;",
+            vec![("A", 1, "go", vec![wrote("y", &none, 2), wrote("other", &none, 4)])],
+        ),
+        (
+            "the arms of an `either` in a procedure access the archetype's parameters under other names",
+            "mapping macro Put { read { yield $variable; } write { yield $value; } }
+             procedure P(ref p, ref q) { pick: either { p := 1; return; } or { q := 2; return; }; }
+             archetype A(ref x, ref other) { go: call P(ref x, ref other); }
+             variables x = 0, other = 0;
+             process (a = 1) == instance A(ref x, ref other) mapping x via Put mapping other via Put;",
+            vec![("A", 1, "go", vec![]), ("A", 1, "pick", written(2))],
         ),
         (
             "an element is read after the whole variable was written",

@@ -94,6 +94,7 @@ impl<'m> TraceSearch<'m> {
             |state: &TraceState| self.model.is_reset(n, state) && self.crashes.can_restart(n, state, cut[n] as usize);
         self.loses_variables(n, cut)
             && !self.model.is_reset(n, state)
+            && self.model.program().may_jump_to(&state.processes[n], self.model.process(n))
             && self.unrecorded_states(n, state).iter().any(can_start)
     }
 
