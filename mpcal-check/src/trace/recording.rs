@@ -84,6 +84,15 @@ struct LogFile {
     merges: Vec<Merge>,
     /// The hashes of the states of durable replicas.
     digests: Vec<Digest>,
+    /// The values of opaque types in the accesses of the steps.
+    opaque_values: BTreeSet<Value>,
+}
+
+/// Adds the values of opaque types that occur in `accesses` to `found`.
+fn insert_opaque_values(accesses: &[Access], found: &mut BTreeSet<Value>) {
+    for value in accesses.iter().flat_map(|access| access.value.iter().chain([&access.index])) {
+        opaque::for_each(value, &mut |_, value| _ = found.insert(value.clone()));
+    }
 }
 
 impl Step {
@@ -109,8 +118,9 @@ impl Step {
             put(&|bytes| postcard::to_extend(index, bytes));
             value.iter().for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
         }
-        let (accesses, causes, file) =
-            (bytes.into(), Box::default(), Arc::new(LogFile { parameters, ..LogFile::default() }));
+        let mut file = LogFile { parameters, ..LogFile::default() };
+        insert_opaque_values(accesses, &mut file.opaque_values);
+        let (accesses, causes, file) = (bytes.into(), Box::default(), Arc::new(file));
         Self { time, called, label: label.into(), starts_again: false, forgets: false, accesses, causes, file }
     }
 
@@ -125,6 +135,10 @@ impl Step {
     #[must_use]
     pub fn causes(&self) -> Vec<Cause> {
         read_causes(&self.causes).unwrap_or_default()
+    }
+
+    fn has_same_file(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.file, &other.file)
     }
 }
 
@@ -167,26 +181,26 @@ impl Recording {
         Ok(Self { processes, refusals })
     }
 
-    /// Returns the values of opaque types that the committed steps read or wrote, or used as indices.
+    /// Returns the values of opaque types that the steps in the recording's log files read or wrote, or used as indices.
+    /// Blocked attempts do not count.
     #[must_use]
     pub fn opaque_values(&self) -> BTreeSet<Value> {
-        let mut found = BTreeSet::new();
-        for access in self.processes.iter().flat_map(|process| &process.steps).flat_map(Step::accesses) {
-            for value in access.value.iter().chain([&access.index]) {
-                opaque::for_each(value, &mut |_, value| _ = found.insert(value.clone()));
-            }
-        }
-        found
+        self.files().flat_map(|file| &file.opaque_values).cloned().collect()
+    }
+
+    /// Iterates over the log files of the committed steps.
+    fn files(&self) -> impl Iterator<Item = &LogFile> {
+        let mut seen = HashSet::new();
+        let steps = self.processes.iter().flat_map(|process| process.steps.chunk_by(Step::has_same_file));
+        steps.map(|run| &run[0].file).filter(move |file| seen.insert(Arc::as_ptr(file))).map(|file| &**file)
     }
 
     /// Returns the merges and the digests of CRDT replicas in the log files of these steps.
     pub(super) fn replica_events(&self) -> (Vec<Merge>, Vec<Digest>) {
-        let (mut seen, mut merges, mut digests) = (HashSet::new(), Vec::new(), Vec::new());
-        for Step { file, .. } in self.processes.iter().flat_map(|process| &process.steps) {
-            if file.merges.len() + file.digests.len() > 0 && seen.insert(Arc::as_ptr(file)) {
-                merges.extend(&file.merges);
-                digests.extend(&file.digests);
-            }
+        let (mut merges, mut digests) = (Vec::new(), Vec::new());
+        for file in self.files() {
+            merges.extend(&file.merges);
+            digests.extend(&file.digests);
         }
         (merges, digests)
     }
@@ -224,7 +238,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
     let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
-    let mut causes = Box::<[u8]>::default();
+    let (mut causes, mut opaque_values) = (Box::<[u8]>::default(), BTreeSet::new());
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
@@ -259,13 +273,14 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
                 are_durable.push(is_durable);
             }
             Frame::Step(step) | Frame::Refused(step) => {
-                Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?;
+                let decoded = Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?;
                 time = time.saturating_add(step.after);
                 let attempt =
                     (step.process, name(&names, step.label)?, time, [accesses.into(), std::mem::take(&mut causes)]);
                 let attempts = since.entry(step.process).or_default();
                 match frame {
                     Frame::Step(_) => {
+                        insert_opaque_values(&decoded, &mut opaque_values);
                         attempts.clear();
                         steps.push(attempt);
                     }
@@ -287,7 +302,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             Frame::Ended(process) => processes.get_mut(process as usize).ok_or(DANGLING)?.was_killed = false,
         }
     }
-    let file = Arc::new(LogFile { parameters, merges, digests });
+    let file = Arc::new(LogFile { parameters, merges, digests, opaque_values });
     let attempt = |label, time, [accesses, causes]: [Box<[u8]>; 2]| Step {
         time,
         called: None,

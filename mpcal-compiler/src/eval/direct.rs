@@ -145,8 +145,11 @@ impl<'e> Direct<'e> {
             ExprKind::Tuple(list) => Value::Seq(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
             ExprKind::Set(list) => Value::Set(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
             ExprKind::Record(fields) => {
-                let fields = fields.iter().map(|(name, e)| Ok((name.value(), self.value(e)?)));
-                Value::function(fields.collect::<Outcome<_>>()?)
+                let mut values = Vec::with_capacity(fields.len());
+                for (_, e) in fields {
+                    values.push(self.value(e)?);
+                }
+                Value::record_of(&fields.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), values)
             }
             ExprKind::Function(bindings, body) => {
                 self.single_update(bindings, body).or_else(|_| self.comprehension(e))?

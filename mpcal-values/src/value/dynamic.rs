@@ -94,11 +94,21 @@ impl Value {
     /// [`Value::record`] is generic over the number of fields. It delegates to this function so that this code is
     /// compiled only once.
     fn record_from_slice(names: &[&'static str], fields: &mut [(&'static str, Value)]) -> Value {
-        if fields.is_empty() {
+        let values = fields.iter_mut().map(|(_, value)| std::mem::replace(value, Value::Bool(false)));
+        Self::record_of(names, values.collect())
+    }
+
+    /// Creates a record like [`Value::record`], for a number of fields that is not known at compile time.
+    ///
+    /// # Panics
+    /// Panics if `names` and `values` differ in length.
+    #[must_use]
+    pub fn record_of(names: &[&'static str], values: Vec<Value>) -> Value {
+        assert_eq!(names.len(), values.len(), "each field of a record has one value");
+        if names.is_empty() {
             return Value::Seq(Seq::new());
         }
-        let values = fields.iter_mut().map(|(_, value)| std::mem::replace(value, Value::Bool(false)));
-        Value::Function(Function::with_index(field_index(names), values.collect()))
+        Value::Function(Function::with_index(field_index(names), values.into()))
     }
 
     /// Converts a function to its canonical form: [`Value::Seq`] if the domain is `1..n`, and [`Value::Function`]

@@ -11,7 +11,6 @@ use serde::de::{DeserializeSeed, EnumAccess, Error, MapAccess, SeqAccess, Varian
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::dynamic::nested;
-use crate::persistent::list::List;
 use crate::persistent::sorted::Sorted;
 use crate::{Atom, Function, Seq, Str, Value};
 
@@ -238,13 +237,15 @@ impl<'de> Visitor<'de> for &Schema {
                 items.iter().map(&mut next).collect::<Result<_, _>>().map(Value::Seq)
             }
             Schema::Record(fields, shape) => {
-                let mut next = |(_, field): &(_, _)| access.next_element_seed(field)?.ok_or_else(missing);
-                let values = fields.iter().map(&mut next).collect::<Result<List<_>, _>>()?;
+                let mut values = Vec::with_capacity(fields.len());
+                for (_, field) in fields {
+                    values.push(access.next_element_seed(field)?.ok_or_else(missing)?);
+                }
                 // An empty record is the empty function, whose canonical form is `<<>>`.
                 Ok(if fields.is_empty() {
                     Value::Seq(Seq::new())
                 } else {
-                    Value::Function(Function::with_index(shape.field_index(fields), values))
+                    Value::Function(Function::with_index(shape.field_index(fields), values.into()))
                 })
             }
             _ => Err(missing()),

@@ -100,8 +100,11 @@ impl PartialOrd for Str {
 }
 
 impl Ord for Str {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.as_str().cmp(other.as_str())
+        // The first byte tells most field names apart, without a call of `memcmp`.
+        let (own, other) = (self.as_bytes(), other.as_bytes());
+        own.first().cmp(&other.first()).then_with(|| own.cmp(other))
     }
 }
 
