@@ -11,7 +11,7 @@ use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{
     tail, Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME, MERGE,
 };
-use mpcal_values::{opaque, Schema, Value};
+use mpcal_values::{opaque, Schema, Str, Value};
 
 /// The recorded steps of all processes in one run of a system: the input to trace validation.
 #[derive(Clone, Debug, Default)]
@@ -72,7 +72,24 @@ pub struct Step {
     accesses: Box<[u8]>,
     /// The causes of those reads and writes, also encoded.
     causes: Box<[u8]>,
+    /// The names of the opaque values in those reads and writes, which spares decoding them once more.
+    opaque_names: Box<[Str]>,
     file: Arc<LogFile>,
+}
+
+/// Returns the distinct names of the opaque values that occur in `accesses`.
+fn opaque_names(accesses: &[Access]) -> Box<[Str]> {
+    let mut names = Vec::new();
+    for value in accesses.iter().flat_map(|access| access.value.iter().chain([&access.index])) {
+        opaque::for_each(value, &mut |_, value| {
+            if let Value::Model(name) = value {
+                names.push(name.clone());
+            }
+        });
+    }
+    names.sort_unstable();
+    names.dedup();
+    names.into()
 }
 
 /// The contents of a log file that all its steps share.
@@ -84,15 +101,6 @@ struct LogFile {
     merges: Vec<Merge>,
     /// The hashes of the states of durable replicas.
     digests: Vec<Digest>,
-    /// The values of opaque types in the accesses of the steps.
-    opaque_values: BTreeSet<Value>,
-}
-
-/// Adds the values of opaque types that occur in `accesses` to `found`.
-fn insert_opaque_values(accesses: &[Access], found: &mut BTreeSet<Value>) {
-    for value in accesses.iter().flat_map(|access| access.value.iter().chain([&access.index])) {
-        opaque::for_each(value, &mut |_, value| _ = found.insert(value.clone()));
-    }
 }
 
 impl Step {
@@ -118,10 +126,17 @@ impl Step {
             put(&|bytes| postcard::to_extend(index, bytes));
             value.iter().for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
         }
-        let mut file = LogFile { parameters, ..LogFile::default() };
-        insert_opaque_values(accesses, &mut file.opaque_values);
-        let (accesses, causes, file) = (bytes.into(), Box::default(), Arc::new(file));
-        Self { time, called, label: label.into(), starts_again: false, forgets: false, accesses, causes, file }
+        Self {
+            time,
+            called,
+            label: label.into(),
+            starts_again: false,
+            forgets: false,
+            accesses: bytes.into(),
+            causes: Box::default(),
+            opaque_names: opaque_names(accesses),
+            file: Arc::new(LogFile { parameters, ..LogFile::default() }),
+        }
     }
 
     /// Decodes and returns the step's reads and writes, in order.
@@ -135,10 +150,6 @@ impl Step {
     #[must_use]
     pub fn causes(&self) -> Vec<Cause> {
         read_causes(&self.causes).unwrap_or_default()
-    }
-
-    fn has_same_file(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.file, &other.file)
     }
 }
 
@@ -181,26 +192,22 @@ impl Recording {
         Ok(Self { processes, refusals })
     }
 
-    /// Returns the values of opaque types that the steps in the recording's log files read or wrote, or used as indices.
-    /// Blocked attempts do not count.
+    /// Returns the values of opaque types that the committed steps read or wrote, or used as indices.
     #[must_use]
     pub fn opaque_values(&self) -> BTreeSet<Value> {
-        self.files().flat_map(|file| &file.opaque_values).cloned().collect()
-    }
-
-    /// Iterates over the log files of the committed steps.
-    fn files(&self) -> impl Iterator<Item = &LogFile> {
-        let mut seen = HashSet::new();
-        let steps = self.processes.iter().flat_map(|process| process.steps.chunk_by(Step::has_same_file));
-        steps.map(|run| &run[0].file).filter(move |file| seen.insert(Arc::as_ptr(file))).map(|file| &**file)
+        let steps = self.processes.iter().flat_map(|process| &process.steps);
+        let names: HashSet<_> = steps.flat_map(|step| &step.opaque_names).collect();
+        names.into_iter().cloned().map(Value::Model).collect()
     }
 
     /// Returns the merges and the digests of CRDT replicas in the log files of these steps.
     pub(super) fn replica_events(&self) -> (Vec<Merge>, Vec<Digest>) {
-        let (mut merges, mut digests) = (Vec::new(), Vec::new());
-        for file in self.files() {
-            merges.extend(&file.merges);
-            digests.extend(&file.digests);
+        let (mut seen, mut merges, mut digests) = (HashSet::new(), Vec::new(), Vec::new());
+        for Step { file, .. } in self.processes.iter().flat_map(|process| &process.steps) {
+            if file.merges.len() + file.digests.len() > 0 && seen.insert(Arc::as_ptr(file)) {
+                merges.extend(&file.merges);
+                digests.extend(&file.digests);
+            }
         }
         (merges, digests)
     }
@@ -238,7 +245,7 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
     let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
     let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut causes, mut opaque_values) = (Box::<[u8]>::default(), BTreeSet::new());
+    let mut causes = Box::<[u8]>::default();
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
@@ -273,14 +280,13 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
                 are_durable.push(is_durable);
             }
             Frame::Step(step) | Frame::Refused(step) => {
-                let decoded = Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?;
+                let opaque = opaque_names(&Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?);
                 time = time.saturating_add(step.after);
-                let attempt =
-                    (step.process, name(&names, step.label)?, time, [accesses.into(), std::mem::take(&mut causes)]);
+                let contents = (accesses.into(), std::mem::take(&mut causes), opaque);
+                let attempt = (step.process, name(&names, step.label)?, time, contents);
                 let attempts = since.entry(step.process).or_default();
                 match frame {
                     Frame::Step(_) => {
-                        insert_opaque_values(&decoded, &mut opaque_values);
                         attempts.clear();
                         steps.push(attempt);
                     }
@@ -302,8 +308,8 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             Frame::Ended(process) => processes.get_mut(process as usize).ok_or(DANGLING)?.was_killed = false,
         }
     }
-    let file = Arc::new(LogFile { parameters, merges, digests, opaque_values });
-    let attempt = |label, time, [accesses, causes]: [Box<[u8]>; 2]| Step {
+    let file = Arc::new(LogFile { parameters, merges, digests });
+    let attempt = |label, time, (accesses, causes, opaque_names)| Step {
         time,
         called: None,
         label,
@@ -311,19 +317,20 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
         forgets: false,
         accesses,
         causes,
+        opaque_names,
         file: file.clone(),
     };
     let mut refusals = Vec::new();
-    for ((process, label, time, accesses), times) in refused {
+    for ((process, label, time, contents), times) in refused {
         let ProcessLog { archetype, id, .. } = processes.get(process as usize).ok_or(DANGLING)?;
         let (archetype, id) = (archetype.clone(), id.clone());
-        refusals.push(BlockedStep { archetype, id, step: attempt(label, time, accesses), times });
+        refusals.push(BlockedStep { archetype, id, step: attempt(label, time, contents), times });
     }
-    for (process, label, time, accesses) in steps {
+    for (process, label, time, contents) in steps {
         let is_durable = are_durable.get(process as usize).copied().ok_or(DANGLING)?;
         let process = processes.get_mut(process as usize).ok_or(DANGLING)?;
         let forgets = process.steps.is_empty() && !is_durable;
-        process.steps.push(Step { forgets, ..attempt(label, time, accesses) });
+        process.steps.push(Step { forgets, ..attempt(label, time, contents) });
     }
     processes.retain(|process| !process.steps.is_empty());
     Ok(Recording { processes, refusals })

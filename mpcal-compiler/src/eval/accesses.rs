@@ -4,7 +4,7 @@ use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
 use super::program::{Process, Program, Referent, VariableLocation};
-use crate::ir::resolved::{Argument, MappingMacroId, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{Argument, MappingMacroId, Model, Variable, VariableId, VariableKind};
 
 /// A read or write of a `ref` parameter that the running system logged. It is stored with the model variable that the
 /// parameter refers to, and with the parameter's mapping macro, if any.
@@ -21,6 +21,12 @@ impl ResolvedAccess<'_> {
     /// Returns `true` if this access has the variable and the mapping macro of `target`.
     pub(super) fn goes_to(&self, target: &Referent) -> bool {
         (self.variable, self.mapping) == (target.variable, target.mapping)
+    }
+
+    /// Returns the variable of this access, and those that its mapping macro receives by `ref`.
+    pub(super) fn variables<'m>(&self, model: &'m Model) -> impl Iterator<Item = VariableId> + 'm {
+        let refs = self.mapping.map_or(&[][..], |id| &model.mapping_macros[id.index()].refs);
+        refs.iter().copied().chain([self.variable])
     }
 
     /// Returns `true` if this access and `variable[indices]` overlap: the indices of one are a prefix of the other's.

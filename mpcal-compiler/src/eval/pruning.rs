@@ -8,11 +8,13 @@ use super::section::PathStop;
 use crate::ir::normal::{Block, End, Jump, Normal, Step};
 use crate::ir::resolved::VariableId;
 
-/// A set of accesses. Each is a `ref` parameter, and `true` for a write.
+/// A set of accesses. Each pairs a `ref` parameter with a flag that is `true` for a write.
 type Accesses = Vec<(VariableId, bool)>;
 
-/// For each `either` in a critical section, the accesses that a path may make once it has entered each arm. The key is the
-/// address of the statement's arms.
+/// For each `either` in a critical section, the accesses that a path may make once it has entered each arm. They include
+/// those of the statements after the `either`. The key is the address of the statement's arms.
+///
+/// An `either` in a mapping macro has no entry, because the statements after it depend on the macro's caller.
 #[derive(Debug, Default)]
 pub(super) struct ArmAccesses(HashMap<usize, Vec<Accesses>>);
 

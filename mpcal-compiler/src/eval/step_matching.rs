@@ -23,7 +23,7 @@ use super::program::{Process, Program, Referent, VariableLocation};
 use super::section::{PathStop, Successors, Transition};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Argument, MappingMacroId, Model, VariableId};
+use crate::ir::resolved::{Argument, Model, VariableId};
 
 /// A variable, and the indices that select a part of it.
 pub(super) type Location = (VariableId, Vec<Value>);
@@ -128,8 +128,8 @@ impl<'r> StepMatcher<'r> {
         self.spans.get(self.mapped.iter().position(|used| used.position == position)?).copied()
     }
 
-    /// Returns the accesses through mapping macros that the current path has yet to make. Returns none if paths without
-    /// them must run too, because they may explain a mismatch.
+    /// Returns the accesses through mapping macros that the current path has yet to make. Returns an empty slice while
+    /// explaining a mismatch or replaying in isolation, because every path must run then.
     pub(super) fn required_accesses(&self) -> &[ResolvedAccess<'r>] {
         match self.is_explaining || self.is_isolated() {
             true => &[],
@@ -216,15 +216,21 @@ impl<'r> StepMatcher<'r> {
 
     /// Returns `true` if a mapping macro of the logged step may assign `variable`, at any point of the step.
     fn is_exposed_to_macro(&self, model: &Model, variable: VariableId) -> bool {
-        let receives = |id: MappingMacroId| model.mapping_macros[id.index()].refs.contains(&variable);
-        self.mapped.iter().any(|used| used.variable == variable || used.mapping.is_some_and(receives))
+        self.mapped.iter().any(|used| used.variables(model).any(|own| own == variable))
     }
 
     /// Returns `true` if the path has read or written the logged value of `used`, whose variable a macro may have changed.
-    fn has_observed(&self, used: &ResolvedAccess<'_>, recorded: &Value) -> bool {
-        // The effect of a macro is unknown in an isolated replay, and if its variable is open.
-        let is_unknown = self.is_isolated() || self.effects.0.iter().any(Vec::is_empty);
-        is_unknown
+    fn has_observed(&self, model: &Model, used: &ResolvedAccess<'_>, recorded: &Value) -> bool {
+        // The effect of a macro is unknown in an isolated replay, if its variable is open or local, and if it uses a
+        // variable of such a macro.
+        let mut unknown = Vec::new();
+        for (other, effect) in self.mapped.iter().zip(&self.effects.0) {
+            if effect.is_empty() || other.variables(model).any(|own| unknown.contains(&own)) {
+                unknown.extend(other.variables(model));
+            }
+        }
+        self.is_isolated()
+            || unknown.contains(&used.variable)
             || self.path.observed.iter().any(|(variable, is_write, whole)| {
                 *variable == used.variable
                     && (*is_write || !used.access.is_write)
@@ -265,7 +271,7 @@ impl<'r> StepMatcher<'r> {
             };
             let found = whole.and_then(|whole| part(whole, indices));
             let is_match = match self.is_exposed_to_macro(model, *variable) {
-                true => self.has_observed(used, recorded) || !access.is_write && found == Ok(recorded),
+                true => self.has_observed(model, used, recorded) || !access.is_write && found == Ok(recorded),
                 false => found == Ok(recorded),
             };
             if !is_match {

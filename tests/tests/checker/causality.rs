@@ -146,6 +146,34 @@ fn only_the_macros_of_a_step_may_change_its_unmapped_variables() {
     assert!(!is_accepted(step("Both", 4, &[("y", true, 99), ("z", false, 0), ("y", false, 100)])));
 }
 
+#[test]
+fn an_open_variable_excuses_only_what_its_own_macro_can_assign() {
+    let block = "mapping macro Plain { read { yield $variable; } write { yield $value; } }
+        mapping macro Counted(ref count) { read { count := count + 1; yield $variable; } write { yield $value; } }
+        archetype A(ref wish, ref z, ref y) variables t; { go: with (a = wish; b = z; c = y) { t := a + b + c; }; }
+        variables wishes = 0, h = 0, n = 0;
+        process (a = 1) == instance A(ref wishes, ref h, ref n) mapping wishes via Plain mapping h via Counted(ref n);";
+    let is_accepted = |open: &str, wish, count| {
+        let step = step("A", 1, &[("wish", false, wish), ("z", false, 0), ("y", false, count)]);
+        is_valid(&validate(block, &log_of(&[step]), &[open.to_owned()], 100))
+    };
+    assert!(is_accepted("wishes", 5, 1));
+    assert!(!is_accepted("wishes", 5, 99));
+    assert!(is_accepted("h", 0, 1));
+}
+
+#[test]
+fn a_macro_that_uses_the_result_of_an_open_macro_is_excused_too() {
+    let block = "mapping macro Counted(ref c) { read { c := c + 1; yield $variable; } write { yield $value; } }
+        mapping macro Copy(ref c, ref m) { read { m := c; yield $variable; } write { yield $value; } }
+        archetype A(ref z, ref w, ref y) variables t; { go: with (a = z; b = w; d = y) { t := a + b + d; }; }
+        variables h = 0, g = 0, count = 0, n = 0;
+        process (p = 1) == instance A(ref h, ref g, ref n)
+          mapping h via Counted(ref count) mapping g via Copy(ref count, ref n);";
+    let log = log_of(&[step("A", 1, &[("z", false, 0), ("w", false, 0), ("y", false, 1)])]);
+    assert!(is_valid(&validate(block, &log, &["h".to_owned()], 100)));
+}
+
 /// The set of functions has 10^24 elements, so the choice must come from the logged value.
 #[test]
 fn a_read_determines_the_function_that_a_macro_chooses() {

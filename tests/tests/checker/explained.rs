@@ -20,7 +20,7 @@ fn hard_logs_are_validated_correctly() {
     let written = |value| vec![wrote("other", &none, value)];
     let pair = Value::Seq([6, 7].map(int).into_iter().collect());
     let puts = "net := 1; ".repeat(40);
-    let cases: [(&str, &str, Vec<StepSpec>); 6] = [
+    let cases: [(&str, &str, Vec<StepSpec>); 7] = [
         (
             "the model has several initial states",
             "mapping macro Put { read { yield $variable; } write { yield $value; } }
@@ -52,6 +52,15 @@ fn hard_logs_are_validated_correctly() {
              process (a = 1) == instance A(ref x, ref y, ref other)
                mapping x via Put mapping y via Put mapping other via Put;",
             vec![("A", 1, "go", vec![wrote("y", &none, 2), wrote("other", &none, 4)])],
+        ),
+        (
+            "an `either` is followed by a read in a branch that jumps",
+            "mapping macro Put { read { yield $variable; } write { yield $value; } }
+             archetype A(ref x) variables n = 0;
+             { go: either { n := 1; } or { n := 2; }; if (n = 2) { await x = 5; goto stop; }; stop: skip; }
+             variables x = 5;
+             process (a = 1) == instance A(ref x) mapping x via Put;",
+            vec![("A", 1, "go", vec![("x", false, none.clone(), int(5))])],
         ),
         (
             "the arms of an `either` in a procedure access the archetype's parameters under other names",
