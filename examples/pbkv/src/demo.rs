@@ -28,6 +28,10 @@ pub async fn run(arguments: &Arguments, work: &Workload, commands: impl Future<O
         servers.insert(id, start(arguments, data, id)?);
     }
     tokio::try_join!(commands, kill(arguments, data, &mut servers, work))?;
+    // Wait for the children to exit, so that the next run finds their ports free.
+    for server in servers.values_mut() {
+        server.kill().await?;
+    }
     Ok(())
 }
 

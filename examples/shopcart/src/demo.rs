@@ -17,7 +17,12 @@ pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
     let (processes, expected, slowest) = (BTreeMap::new(), Cart::new(), Duration::ZERO);
     let mut shop = Shop { arguments, data, network, processes, expected, slowest };
     shop.run_scenarios().await?;
-    shop.run_random_faults().await
+    shop.run_random_faults().await?;
+    // Wait for the children to exit, so that the next run finds their ports free.
+    for process in shop.processes.into_values() {
+        process.kill().await?;
+    }
+    Ok(())
 }
 
 /// The running nodes and the expected contents of the cart.

@@ -110,5 +110,9 @@ pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
         arguments.branches * OPENING
     );
     println!("no money was lost, and none was made");
+    // Wait for the children to exit, so that the next run finds their ports free.
+    for branch in branches.values_mut() {
+        branch.process.kill().await?;
+    }
     Ok(())
 }
