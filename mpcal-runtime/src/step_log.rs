@@ -342,6 +342,7 @@ impl Recorder {
             self.parameters[at].is_logged
                 || self.parameters.iter().any(|entry| entry.is_logged && entry.name == parameter)
         };
+        // Each item of a collection takes at least a byte in the log, so a long one need not be measured.
         let is_large =
             || value.item_count() > MAX_REPEATED_VALUE || !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
         let is_repeated = is_variable && (is_write || is_logged()) && is_large();
