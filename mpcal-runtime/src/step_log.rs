@@ -26,6 +26,7 @@ use mpcal_values::steps::{Access, Cause, Digest, Frame, Merge, MessageId, Parame
 use mpcal_values::steps::{CAUSES, DIGEST, MERGE};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
+use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use self::file::StepFile;
@@ -125,7 +126,7 @@ impl StepLog {
         let next = writer.parameters.len() as u32;
         let number = *writer.parameters.entry(key).or_insert(next);
         if number == next {
-            writer.file.add(&Frame::Parameter(parameter.clone()), &[]);
+            writer.frame(&Frame::Parameter(parameter.clone()));
         }
         (parameter, number)
     }
@@ -134,7 +135,7 @@ impl StepLog {
     fn process(&self, archetype: &'static str, process: &Value, is_durable: bool) -> u32 {
         let mut writer = self.writer.lock();
         let archetype = writer.name(archetype);
-        writer.file.add(&Frame::Process(archetype, process.clone(), is_durable), &[]);
+        writer.frame(&Frame::Process(archetype, process.clone(), is_durable));
         writer.processes += 1;
         writer.processes - 1
     }
@@ -143,35 +144,37 @@ impl StepLog {
     /// `frame` builds the log record, and so marks the execution as either committed or blocked.
     fn attempt(&self, process: u32, label: u32, causes: &[u8], accesses: &[u8], frame: fn(Step) -> Frame) {
         let mut writer = self.writer.lock();
-        let step = Step { process, label, after: writer.advance_time() };
-        if !causes.is_empty() {
-            writer.file.add(&CAUSES, causes);
-        }
-        writer.file.add(&frame(step), accesses);
-        writer.file.write();
+        let frame = frame(Step { process, label, after: writer.advance_time() });
+        writer.file.write(|frames| {
+            if !causes.is_empty() {
+                frames.add(&CAUSES, causes);
+            }
+            frames.add(&frame, accesses);
+        });
     }
 
     /// Records that a CRDT replica merged the state `from` of a peer, which brought it to the state `to`.
     pub(crate) fn merge(&self, from: ReplicaVersion, to: ReplicaVersion) {
         let mut writer = self.writer.lock();
         let after = writer.advance_time();
-        writer.file.add(&(MERGE, Merge { after, from, to }), &[]);
-        writer.file.write();
+        writer.frame(&(MERGE, Merge { after, from, to }));
     }
 
-    /// Records a hash of a replica's state. It reaches the file with the next step or merge.
+    /// Records a hash of a replica's state.
     pub(crate) fn digest(&self, digest: Digest) {
-        self.writer.lock().file.add(&(DIGEST, digest), &[]);
+        self.writer.lock().frame(&(DIGEST, digest));
     }
 
     fn write_frame(&self, frame: &Frame) {
-        let mut writer = self.writer.lock();
-        writer.file.add(frame, &[]);
-        writer.file.write();
+        self.writer.lock().frame(frame);
     }
 }
 
 impl StepLogWriter {
+    fn frame(&mut self, frame: &impl Serialize) {
+        self.file.write(|frames| frames.add(frame, &[]));
+    }
+
     /// Returns the id of `name`, and declares the name in the log on first use.
     fn name(&mut self, name: &'static str) -> u32 {
         if let Some(id) = self.names.get(name) {
@@ -179,7 +182,7 @@ impl StepLogWriter {
         }
         let number = self.names.len() as u32;
         self.names.insert(name, number);
-        self.file.add(&Frame::Name(name.to_owned()), &[]);
+        self.frame(&Frame::Name(name.to_owned()));
         number
     }
 
@@ -201,6 +204,7 @@ pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> Message
 struct StreamHasher(u64);
 
 impl Hasher for StreamHasher {
+    #[inline]
     fn write(&mut self, bytes: &[u8]) {
         self.0 = xxh3_64_with_seed(bytes, self.0);
     }
@@ -222,6 +226,12 @@ fn now() -> i64 {
 /// The most memory, in bytes, that a reusable buffer of the step log keeps when it is cleared. The limit prevents one
 /// large step from holding memory for good.
 const MAX_BUFFER_CAPACITY: usize = 1 << 20;
+
+#[inline]
+fn clear(buffer: &mut Vec<u8>) {
+    buffer.clear();
+    buffer.shrink_to(MAX_BUFFER_CAPACITY);
+}
 
 /// The maximum number of distinct blocked attempts that are logged between two committed steps.
 const MAX_BLOCKED_ATTEMPTS: usize = 16;
@@ -246,8 +256,11 @@ pub(crate) struct Recorder {
     local_message_count: u64,
     /// The id in the log of each label that has been logged.
     labels: Vec<(&'static str, u32)>,
-    /// The `ref` parameter of each of the current attempt's accesses, as an index into `parameters`.
-    touched: Vec<usize>,
+    /// The number of the current attempt's accesses.
+    access_count: u32,
+    /// The parameters that the current attempt has accessed and that were not [logged](LoggedParameter::is_logged)
+    /// before it, as indices into `parameters`.
+    first_accessed: Vec<usize>,
     parameters: Vec<LoggedParameter>,
     /// The number that identifies this archetype's process in the step log. It is `None` until the log first mentions
     /// the process.
@@ -277,9 +290,6 @@ struct LoggedParameter {
     /// `true` if the step log has a committed read or write of this parameter. From then on, large values that are read
     /// from a plain variable can be omitted from the log.
     is_logged: bool,
-    /// The previous value of `is_logged`, kept for undoing. A step is logged before it commits, so `is_logged` must be
-    /// restored if the commit then fails.
-    was_logged: bool,
 }
 
 impl Recorder {
@@ -292,7 +302,8 @@ impl Recorder {
             causes: Vec::new(),
             local_message_count: 0,
             labels: Vec::new(),
-            touched: Vec::new(),
+            access_count: 0,
+            first_accessed: Vec::new(),
             parameters: Vec::new(),
             process: None,
             blocked: Vec::new(),
@@ -300,11 +311,12 @@ impl Recorder {
     }
 
     /// Clears the recorded accesses for a new attempt.
+    #[inline]
     pub(crate) fn begin(&mut self) {
-        self.accesses.clear();
-        self.accesses.shrink_to(MAX_BUFFER_CAPACITY);
+        clear(&mut self.accesses);
         self.causes.clear();
-        self.touched.clear();
+        self.access_count = 0;
+        self.first_accessed.clear();
     }
 
     pub(crate) fn log(&self) -> &StepLog {
@@ -314,11 +326,12 @@ impl Recorder {
     /// Records a fact about the read or write that a resource is performing. `cause` receives the index of that access.
     pub(crate) fn cause(&mut self, is_write: bool, cause: impl FnOnce(u32) -> Cause) {
         // A write is recorded before the resource performs it, and a read afterwards.
-        let access = self.touched.len().saturating_sub(usize::from(is_write));
-        encode_into(&mut self.causes, &cause(access as u32));
+        let access = self.access_count.saturating_sub(u32::from(is_write));
+        encode_into(&mut self.causes, &cause(access));
     }
 
     /// Returns a new sequence number for a message to a mailbox of the archetype's own node.
+    #[inline]
     pub(crate) fn next_local_message(&mut self) -> u64 {
         self.local_message_count += 1;
         self.local_message_count
@@ -353,7 +366,10 @@ impl Recorder {
             if !is_repeated {
                 put(&mut self.accesses, value, has_schemas.1);
             }
-            self.touched.push(at);
+            self.access_count += 1;
+            if !self.parameters[at].is_logged {
+                self.first_accessed.push(at);
+            }
         }
     }
 
@@ -376,22 +392,14 @@ impl Recorder {
         index.unwrap_or_else(|| {
             let (parameter, number) = self.log.parameter::<I, V>(name);
             let has_schemas = (parameter.index != Schema::Value, parameter.value != Schema::Value);
-            self.parameters.push(LoggedParameter {
-                name,
-                types,
-                number,
-                has_schemas,
-                is_logged: false,
-                was_logged: false,
-            });
+            self.parameters.push(LoggedParameter { name, types, number, has_schemas, is_logged: false });
             self.parameters.len() - 1
         })
     }
 
     /// Logs the current attempt as a step, just before it commits.
     pub(crate) fn log_commit(&mut self, process: &Value, label: &'static str) {
-        self.parameters.iter_mut().for_each(|entry| entry.was_logged = entry.is_logged);
-        self.touched.iter().for_each(|at| self.parameters[*at].is_logged = true);
+        self.first_accessed.iter().for_each(|at| self.parameters[*at].is_logged = true);
         self.flush_blocked();
         let (process, label) = (self.number(process), self.label(label));
         self.log.attempt(process, label, &self.causes, &self.accesses, Frame::Step);
@@ -415,6 +423,9 @@ impl Recorder {
     /// Logs how many times each blocked execution of a critical section was repeated, and then forgets those
     /// executions.
     fn flush_blocked(&mut self) {
+        if self.blocked.is_empty() {
+            return;
+        }
         for (n, BlockedAttempt { repeat_count, .. }) in (0..).zip(self.blocked.drain(..)) {
             if let (Some(process), 1..) = (self.process, repeat_count) {
                 self.log.write_frame(&Frame::Again(process, n, repeat_count));
@@ -439,7 +450,7 @@ impl Recorder {
 
     /// Logs that the last logged step did not commit after all.
     pub(crate) fn log_withdrawal(&mut self) {
-        self.parameters.iter_mut().for_each(|entry| entry.is_logged = entry.was_logged);
+        self.first_accessed.iter().for_each(|at| self.parameters[*at].is_logged = false);
         if let Some(process) = self.process {
             self.log.write_frame(&Frame::Withdrawn(process));
         }

@@ -156,6 +156,7 @@ impl Access {
     /// Bit 0 is set if the value is logged too. Bit 1 is set for a write. The higher bits hold the id of the accessed
     /// parameter.
     #[must_use]
+    #[inline]
     pub fn number(parameter: u32, is_write: bool, has_value: bool) -> u64 {
         u64::from(parameter) << 2 | u64::from(is_write) << 1 | u64::from(has_value)
     }

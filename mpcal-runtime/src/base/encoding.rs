@@ -115,13 +115,19 @@ struct Sink<'b, B>(&'b mut B);
 impl<B: BufMut> postcard::ser_flavors::Flavor for Sink<'_, B> {
     type Output = ();
 
+    #[inline]
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
         self.0.put_u8(byte);
         Ok(())
     }
 
+    #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0.put_slice(bytes);
+        // Most integers take one byte, for which a call to `memcpy` is slow.
+        match bytes {
+            [byte] => self.0.put_u8(*byte),
+            _ => self.0.put_slice(bytes),
+        }
         Ok(())
     }
 

@@ -1,29 +1,70 @@
-//! The file of a step log. Frames go to its memory-mapped [`tail`] at once, and to its compressed stream when the tail is
-//! full. If the file cannot be mapped, each step goes to the stream, with a system call.
+//! The file of a step log. Frames go to its memory-mapped [`tail`] at once, and to its LZ4 stream when the tail is full.
+//! If the file cannot be mapped, each step goes to the stream, with a system call.
+//!
+//! Most of a small step's cost is cache misses on memory that another core wrote last. Frames are therefore assembled in
+//! a buffer of the thread, and the mapping is their only shared copy.
 
+use std::cell::RefCell;
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
-use lz4_flex::frame::{BlockMode, FrameEncoder, FrameInfo};
 use mpcal_values::steps::tail::{self, Tail};
 use mpcal_values::steps::{HEAD, MAX_FRAME};
 use serde::Serialize;
 
 use self::mapping::Mapping;
-use super::MAX_BUFFER_CAPACITY;
+use super::clear;
 use crate::base::encoding::encode_into;
+
+/// The header of an LZ4 frame with independent blocks of at most [`MAX_BLOCK`] bytes, and without checksums.
+const STREAM_HEADER: [u8; 7] = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82];
+
+const MAX_BLOCK: usize = 64 << 10;
+
+/// The flag in the length of an LZ4 block that marks it as uncompressed.
+const UNCOMPRESSED: u32 = 1 << 31;
+
+/// The mean length of a write, in bytes, below which frames are stored uncompressed. Such frames consist of ids and
+/// timestamps, on which LZ4 is slow and saves little.
+const MIN_COMPRESSED_WRITE: usize = 96;
+
+thread_local! {
+    static FRAMES: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
 
 #[derive(Debug)]
 pub(super) struct StepFile {
-    stream: FrameEncoder<BufWriter<File>>,
+    /// The file, or `None` after an error.
+    file: Option<File>,
     mapping: Option<Mapping>,
-    /// The frames that the stream does not have yet.
-    frames: Vec<u8>,
     tail: Tail,
-    /// The length of the part of `frames` that is in the mapping.
-    mapped_length: usize,
-    has_failed: bool,
+    /// The number of writes that the stream does not have yet.
+    write_count: u32,
+    /// Reusable buffers for the frames of a flush, and for their LZ4 blocks.
+    buffers: [Vec<u8>; 2],
+}
+
+/// The frames of one write.
+pub(super) struct Frames<'b> {
+    bytes: &'b mut Vec<u8>,
+    tail: Tail,
+    longest: usize,
+}
+
+impl Frames<'_> {
+    /// Adds a frame that consists of `frame` and `rest`.
+    #[inline]
+    pub(super) fn add(&mut self, frame: &impl Serialize, rest: &[u8]) {
+        let start = self.bytes.len();
+        self.bytes.extend_from_slice(&[0; 4]);
+        encode_into(self.bytes, frame);
+        self.bytes.extend_from_slice(rest);
+        let length = self.bytes.len() - start - 4;
+        self.bytes[start..start + 4].copy_from_slice(&(length as u32).to_le_bytes());
+        self.longest = self.longest.max(length);
+        self.tail.add(&self.bytes[start..]);
+    }
 }
 
 impl StepFile {
@@ -35,74 +76,83 @@ impl StepFile {
         let mut file = crate::host::create_private_file(path)?;
         file.write_all(HEAD)?;
         let mapping = Mapping::of(&mut file, path)?;
-        let info = FrameInfo::new().block_mode(BlockMode::Linked);
-        let stream = FrameEncoder::with_frame_info(info, BufWriter::new(file));
-        Ok(Self { stream, mapping, frames: Vec::new(), tail: Tail::new(0), mapped_length: 0, has_failed: false })
+        file.write_all(&STREAM_HEADER)?;
+        Ok(Self { file: Some(file), mapping, tail: Tail::new(0), write_count: 0, buffers: Default::default() })
     }
 
-    /// Buffers a frame that consists of `frame` and `rest`.
-    pub(super) fn add(&mut self, frame: &impl Serialize, rest: &[u8]) {
-        if self.has_failed {
-            return;
-        }
-        let start = self.frames.len();
-        self.frames.extend([0; 4]);
-        encode_into(&mut self.frames, frame);
-        self.frames.extend(rest);
-        let length = self.frames.len() - start - 4;
-        self.frames[start..start + 4].copy_from_slice(&(length as u32).to_le_bytes());
-        if length > MAX_FRAME {
-            self.fail(&format!("a frame of {length} bytes exceeds the limit of {MAX_FRAME} bytes"));
-        } else if self.fits_in_tail() {
-            self.tail.add(&self.frames[start..]);
+    /// Writes the frames that `build` adds, so that they survive the death of the process.
+    #[inline]
+    pub(super) fn write(&mut self, build: impl Fn(&mut Frames<'_>)) {
+        let mut write = |bytes: &mut Vec<u8>| {
+            let mut frames = Frames { bytes, tail: self.tail, longest: 0 };
+            build(&mut frames);
+            self.append(&frames);
+            clear(bytes);
+        };
+        // An archetype may be dropped after the buffer, while its thread exits.
+        if FRAMES.try_with(|bytes| write(&mut bytes.borrow_mut())).is_err() {
+            write(&mut Vec::new());
         }
     }
 
-    fn fits_in_tail(&self) -> bool {
-        self.frames.len() <= tail::END - tail::FRAMES_AT
-    }
-
-    /// Makes the buffered frames survive the death of the process.
-    pub(super) fn write(&mut self) {
+    fn append(&mut self, Frames { bytes, tail, longest }: &Frames<'_>) {
+        let at = tail::FRAMES_AT + self.tail.length();
+        self.write_count = self.write_count.saturating_add(1);
         match &self.mapping {
-            Some(mapping) if self.fits_in_tail() && !self.has_failed => {
-                mapping.write(tail::FRAMES_AT + self.mapped_length, &self.frames[self.mapped_length..]);
-                mapping.store(tail::STATE_AT, self.tail.state());
-                self.mapped_length = self.frames.len();
+            _ if self.file.is_none() => {}
+            Some(mapping) if at + bytes.len() <= tail::END => {
+                mapping.write(at, bytes);
+                mapping.store(tail::STATE_AT, tail.state());
+                self.tail = *tail;
             }
-            _ => self.flush(),
+            _ if *longest > MAX_FRAME => {
+                self.fail(&format!("a frame of {longest} bytes exceeds the limit of {MAX_FRAME} bytes"));
+            }
+            _ => self.flush(bytes),
         }
     }
 
-    /// Moves all frames to the compressed stream, without fsync.
-    fn flush(&mut self) {
-        if !self.has_failed && !self.frames.is_empty() {
-            let stream = &mut self.stream;
-            let written = stream.write_all(&self.frames).and_then(|()| stream.flush());
-            if let Err(error) = written.and_then(|()| stream.get_mut().flush()) {
-                return self.fail(&error.to_string());
-            }
-            self.tail = Tail::new(self.tail.start() + self.frames.len() as u64);
-            if let Some(mapping) = &self.mapping {
-                mapping.store(tail::STATE_AT, self.tail.state());
-                mapping.store(tail::START_AT, self.tail.start());
-            }
+    /// Moves the frames of the tail, followed by `more`, to the stream, without fsync.
+    #[cold]
+    fn flush(&mut self, more: &[u8]) {
+        let Some(file) = &mut self.file else { return };
+        let [frames, blocks] = &mut self.buffers;
+        frames.resize(self.tail.length(), 0);
+        self.mapping.iter().for_each(|mapping| mapping.read(tail::FRAMES_AT, frames));
+        frames.extend_from_slice(more);
+        let compresses = frames.len() >= std::mem::take(&mut self.write_count) as usize * MIN_COMPRESSED_WRITE;
+        encode_blocks(blocks, frames, compresses);
+        if let Err(error) = file.write_all(blocks) {
+            return self.fail(&error.to_string());
         }
-        self.mapped_length = 0;
-        self.frames.clear();
-        self.frames.shrink_to(MAX_BUFFER_CAPACITY);
+        self.tail = Tail::new(self.tail.start() + frames.len() as u64);
+        if let Some(mapping) = &self.mapping {
+            mapping.store(tail::STATE_AT, self.tail.state());
+            mapping.store(tail::START_AT, self.tail.start());
+        }
+        self.buffers.iter_mut().for_each(clear);
     }
 
     /// Disables the log after an error. The node keeps running.
     fn fail(&mut self, why: &str) {
-        self.has_failed = true;
+        self.file = None;
         let _ = writeln!(io::stderr(), "cannot write the step log: {why}; no more steps will be recorded");
+    }
+}
+
+/// Appends `bytes` to the `blocks` of an LZ4 frame. The library's frame encoder cannot be told to skip compression.
+fn encode_blocks(blocks: &mut Vec<u8>, bytes: &[u8], compresses: bool) {
+    for chunk in bytes.chunks(MAX_BLOCK) {
+        let compressed = compresses.then(|| lz4_flex::block::compress(chunk)).filter(|own| own.len() < chunk.len());
+        let (block, flag) = compressed.as_deref().map_or((chunk, UNCOMPRESSED), |block| (block, 0));
+        blocks.extend_from_slice(&(block.len() as u32 | flag).to_le_bytes());
+        blocks.extend_from_slice(block);
     }
 }
 
 impl Drop for StepFile {
     fn drop(&mut self) {
-        self.flush();
+        self.flush(&[]);
     }
 }
 
@@ -139,6 +189,10 @@ mod mapping {
             self.0.as_volatile_slice().write_slice(bytes, at).expect("the bytes end within the tail");
         }
 
+        pub(super) fn read(&self, at: usize, bytes: &mut [u8]) {
+            self.0.as_volatile_slice().read_slice(bytes, at).expect("the bytes end within the tail");
+        }
+
         /// Writes a word atomically, and after all earlier writes.
         pub(super) fn store(&self, at: usize, word: u64) {
             self.0.as_volatile_slice().store(word.to_le(), at, Ordering::Release).expect("the word is aligned");
@@ -162,6 +216,8 @@ mod mapping {
         }
 
         pub(super) fn write(&self, _: usize, _: &[u8]) {}
+
+        pub(super) fn read(&self, _: usize, _: &mut [u8]) {}
 
         pub(super) fn store(&self, _: usize, _: u64) {}
     }

@@ -52,7 +52,15 @@ impl Tail {
         self.start
     }
 
+    /// Returns the length of the frames.
+    #[inline]
+    #[must_use]
+    pub fn length(&self) -> usize {
+        self.length as usize
+    }
+
     /// Returns the length of the frames in the low half of a word, and their checksum in the high half.
+    #[inline]
     #[must_use]
     pub fn state(&self) -> u64 {
         self.checksum << 32 | u64::from(self.length)
