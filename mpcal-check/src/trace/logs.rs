@@ -30,11 +30,11 @@ pub(super) struct Logs<'m> {
 impl<'m> Logs<'m> {
     /// Arranges the steps of `recording`. Fails if it names a process or a parameter that `model` does not have.
     pub(super) fn new(model: &Interpreted, recording: &'m Recording) -> Result<Self, String> {
-        let count = model.process_count();
+        let (count, indices) = (model.process_count(), model.process_indices());
         let (mut steps, mut was_killed, mut positions) = (vec![None; count], vec![false; count], vec![0; count]);
         for (at, ProcessLog { archetype, id, steps: log, was_killed: killed }) in recording.processes.iter().enumerate()
         {
-            let n = model.find_process(archetype, id).ok_or_else(|| {
+            let n = *indices.get(&(archetype, id.clone())).ok_or_else(|| {
                 format!("the model has no process {archetype}({id}): check the constants in its configuration")
             })?;
             for access in log.iter().filter(|step| step.called.is_some()).flat_map(Step::accesses) {

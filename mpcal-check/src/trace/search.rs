@@ -12,18 +12,18 @@
 //! [`successors`] generates and executes the candidates, and [`reporting`] builds the contents of the verdict.
 //! Processes are identified by their indices in the model, and nodes by their indices in order of creation.
 
+mod cut;
 mod reporting;
 mod successors;
 
 use std::cell::{Cell, OnceCell};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::hash::BuildHasher;
 use std::rc::Rc;
 
-use foldhash::fast::FixedState;
 use foldhash::HashMap;
 
+use self::cut::{Cut, Ranking};
 use self::successors::Successors;
 use super::causality::{Causality, Order};
 use super::contradiction::{self, Contradiction};
@@ -64,9 +64,6 @@ pub(super) struct Heuristics {
     /// earlier message A. The model's queue cannot reorder them, so the search has to delay the step that sends A.
     pub(super) sends_late: bool,
 }
-
-/// A position in the recording: for each [lane](super::schedule), the number of its events that have been taken.
-type Cut = Vec<u32>;
 
 /// The amount by which an unlikely guess lowers the priority of a search node. An example of such a guess is that a
 /// process took a step that is missing from the recording. For comparison, matching one recorded step raises the
@@ -148,8 +145,7 @@ pub(super) struct TraceSearch<'m> {
     problem: &'m Problem<'m>,
     model: &'m Interpreted,
     logs: &'m Logs<'m>,
-    /// The order in which the recorded events are tried. `ranks[n][i]` is the position of event `i` of lane `n`.
-    ranks: Vec<Vec<usize>>,
+    ranking: Ranking,
     crashes: CrashAnalysis<'m>,
     /// For each message, the number of reads that return it and that no crash has undone.
     read_counts: Vec<u32>,
@@ -194,6 +190,9 @@ struct NodeContents {
     state: TraceState,
     cut: Cut,
     candidates: Vec<Candidate>,
+    /// The number of candidates that the node started with, which are tried in turn. A later one enters the queue when
+    /// it is added.
+    listed_count: usize,
     path: PathSummary,
     /// The parent node and the step from there. It is `None` for an initial state.
     parent: Option<(usize, Transition)>,
@@ -264,7 +263,7 @@ impl<'m> TraceSearch<'m> {
             problem,
             model,
             logs,
-            ranks: causality.ranks(logs, heuristics.order),
+            ranking: Ranking::new(causality.ranks(logs, heuristics.order)),
             crashes: CrashAnalysis::new(model, logs),
             read_counts: causality.messages.read_counts.clone(),
             merges: MergeReplay::default(),
@@ -294,9 +293,10 @@ impl<'m> TraceSearch<'m> {
         max_states: usize,
         on_progress: &mut dyn FnMut(Progress),
     ) -> (Outcome, Vec<Option<StepId>>) {
-        let max_nodes = max_states.saturating_add(self.ranks[self.logs.steps.len()..].iter().map(Vec::len).sum());
+        let max_nodes = max_states.saturating_add(self.ranking.len() - self.logs.len);
+        let start = Cut::start(self.logs, &self.ranking);
         for state in &self.problem.initial {
-            self.add_node(state.clone(), vec![0; self.ranks.len()], PathSummary::default(), None);
+            self.add_node(state.clone(), start.clone(), PathSummary::default(), None);
         }
         let mut reported = 0;
         while let Some((_, at, Reverse(n))) = self.queue.pop() {
@@ -364,7 +364,7 @@ impl<'m> TraceSearch<'m> {
         let Some(mut contents) = self.nodes[at].contents.take() else { return };
         let Successors { states, cut, transition, has_other_effects } = self.successors(candidate, &contents);
         let is_undone = matches!(candidate, Candidate::Undone(_));
-        let undone = if is_undone { self.step_count(&cut) - self.nodes[at].taken } else { 0 };
+        let undone = if is_undone { cut.step_count - self.nodes[at].taken } else { 0 };
         let path = &contents.path;
         let path = PathSummary {
             unrecorded_count: path.unrecorded_count + usize::from(matches!(transition, Transition::Unrecorded(_))),
@@ -379,21 +379,20 @@ impl<'m> TraceSearch<'m> {
         let is_recorded = |candidate: &Candidate| matches!(candidate, Candidate::Recorded(_) | Candidate::Merge(_));
         let is_taken =
             self.heuristics.is_strict && !self.logs.has_calls && is_recorded(&candidate) && !states.is_empty();
-        // The alternative effects have their own entry in the queue.
-        let is_alternative = |candidate: &Candidate| matches!(candidate, Candidate::Alternatives(_));
-        let candidates = &mut contents.candidates;
-        let next = (n + 1..candidates.len()).find(|n| !is_taken || !is_recorded(&candidates[*n]));
-        if next.unwrap_or(candidates.len()) > n + 1 {
+        let (candidates, listed) = (&mut contents.candidates, contents.listed_count);
+        let next = (n + 1..listed).find(|n| !is_taken || !is_recorded(&candidates[*n]));
+        if next.unwrap_or(listed) > n + 1 {
             self.has_skipped.set(true);
         }
-        let next = next.filter(|next| !is_alternative(&candidate) && !is_alternative(&candidates[*next]));
-        let mut alternative = None;
-        if let (Candidate::Recorded(process), true) = (candidate, has_other_effects) {
-            alternative = Some(candidates.len());
-            candidates.push(Candidate::Alternatives(process));
-        }
+        let added = match candidate {
+            Candidate::Recorded(process) if has_other_effects => Some(Candidate::Alternatives(process)),
+            Candidate::Unrecorded(process) => self.free_process(&contents.cut, process + 1).map(Candidate::Unrecorded),
+            _ => None,
+        };
+        candidates.extend(added);
+        let added = added.map(|_| candidates.len() - 1);
         self.nodes[at].contents = Some(contents);
-        for n in alternative.into_iter().chain(next) {
+        for n in added.into_iter().chain(next) {
             self.queue.push((self.priority(at, n), at, Reverse(n)));
         }
         for state in states {
@@ -447,7 +446,7 @@ impl<'m> TraceSearch<'m> {
             let mut nodes = std::iter::successors(latest, |own| self.contents(own.same_key?));
             nodes.any(|own| own.cut == *cut && own.state == *state)
         };
-        let first = (FixedState::default().hash_one(cut), 0);
+        let first = (cut.hash, 0);
         if !self.seen.contains_key(&first) {
             return Some(first);
         }
@@ -459,7 +458,7 @@ impl<'m> TraceSearch<'m> {
     fn add_node(&mut self, state: TraceState, cut: Cut, mut path: PathSummary, parent: Option<(usize, Transition)>) {
         self.work += 1;
         let Some(key) = self.new_key(&state, &cut) else { return };
-        let (at, taken) = (self.nodes.len(), self.step_count(&cut));
+        let (at, taken) = (self.nodes.len(), cut.step_count);
         if path.violation.is_none() {
             path.violation = self.model.check_invariants(&state).err().map(|failure| Rc::new((taken, failure)));
         }
@@ -471,7 +470,8 @@ impl<'m> TraceSearch<'m> {
             (self.furthest, self.work_at_progress) = (at, self.work);
         }
         let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));
-        let contents = Some(Box::new(NodeContents { state, cut, candidates, path, parent, key, same_key }));
+        let listed_count = candidates.len();
+        let contents = Some(Box::new(NodeContents { state, cut, candidates, listed_count, path, parent, key, same_key }));
         self.nodes.push(SearchNode { contents, taken });
         self.queue.push((self.priority(at, 0), at, Reverse(0)));
         self.drop_old_nodes();
@@ -493,11 +493,6 @@ impl<'m> TraceSearch<'m> {
             }
             self.first_retained += 1;
         }
-    }
-
-    /// Returns the number of recorded steps that all processes together have taken at `cut`.
-    fn step_count(&self, cut: &Cut) -> usize {
-        cut[..self.logs.steps.len()].iter().map(|n| *n as usize).sum()
     }
 
     /// Returns the priority of the candidate step with index `n` in the search node `at`. Higher priorities are tried

@@ -51,7 +51,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
         ("arcstr::", &["mpcal-values/src/value/text.rs"]),
         ("simdutf8::", &["mpcal-values/src/value/text.rs"]),
         ("crc32fast::", &["mpcal-runtime/src/wal/record.rs"]),
-        ("imbl::", &["mpcal-values/src/"]),
+        ("imbl::", &["mpcal-values/src/", "mpcal-check/src/trace/search/", "mpcal-check/src/engine/interpreted/"]),
         ("getrandom::", &["mpcal-runtime/src/host/os.rs"]),
         ("metrics::", &["mpcal-runtime/src/measure.rs"]),
         ("hmac::", &["mpcal-runtime/src/resource/net/secret.rs", "mpcal-runtime/src/resource/net/secret/"]),

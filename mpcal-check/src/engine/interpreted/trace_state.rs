@@ -8,6 +8,8 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use foldhash::fast::FixedState;
+use foldhash::HashMap;
+use imbl::Vector;
 use mpcal_compiler::eval::{EffectCost, Effects, Process, Program, StateView, Transition};
 use mpcal_compiler::Sources;
 use mpcal_values::steps::Access;
@@ -27,7 +29,7 @@ const HASHED_PARTS: usize = 128;
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct TraceState {
     pub(crate) globals: Vec<Value>,
-    pub(crate) processes: Vec<Rc<Process>>,
+    pub(crate) processes: Vector<Rc<Process>>,
 }
 
 impl TraceState {
@@ -35,7 +37,7 @@ impl TraceState {
     fn after(&self, n: usize, transition: Transition) -> Self {
         let mut next = self.clone();
         transition.globals.into_iter().for_each(|(at, value)| next.globals[usize::from(at)] = value);
-        next.processes[n] = Rc::new(transition.process);
+        next.processes.set(n, Rc::new(transition.process));
         next
     }
 
@@ -90,12 +92,10 @@ impl Interpreted {
         self.shared.name(self.process(n))
     }
 
-    /// Returns the index of the process with this archetype and id, if the model has one.
-    pub(crate) fn find_process(&self, archetype: &str, id: &Value) -> Option<usize> {
-        let is_match = |process: &Process| {
-            self.program().archetype(process) == archetype && process.id().unwrap_or(&Value::DEFAULT_INIT) == id
-        };
-        self.shared.first.iter().position(is_match)
+    /// Returns the index of each process by its archetype and its id.
+    pub(crate) fn process_indices(&self) -> HashMap<(&str, Value), usize> {
+        let id = |process: &Process| process.id().cloned().unwrap_or(Value::DEFAULT_INIT);
+        self.shared.first.iter().map(|process| (self.program().archetype(process), id(process))).zip(0..).collect()
     }
 
     /// Returns the initial states of the specification.

@@ -43,7 +43,7 @@ impl TraceSearch<'_> {
     pub(super) fn divergence(&self) -> (Divergence, Vec<Option<StepId>>) {
         let (mut next, mut components) = (Vec::<(Event, String)>::new(), Vec::new());
         if let Some(NodeContents { state, cut, .. }) = self.contents(self.furthest) {
-            let stuck = |n| self.explain(n, state, cut).map(|(role, why)| ((role, self.rank(n, cut)), n, why));
+            let stuck = |n| self.explain(n, state, cut).map(|(role, why)| ((role, self.ranking.next(n, cut)), n, why));
             let mut stuck: Vec<_> = (0..self.logs.steps.len()).filter_map(stuck).collect();
             stuck.sort();
             next.extend(stuck.into_iter().map(|(_, n, why)| (Event::new(n, cut[n] as usize), why)));

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use mpcal_values::steps::Access;
 use mpcal_values::Value;
 
+use super::cut::Mark;
 use super::{Candidate, Cut, NodeContents, TraceSearch, Transition};
 use crate::engine::interpreted::trace_state::TraceState;
 use crate::trace::causality::Order;
@@ -26,63 +27,58 @@ pub(super) struct Successors {
 impl<'m> TraceSearch<'m> {
     /// Returns the steps that the search should try from the model state `state`, with the most likely first. `cut`
     /// holds the number of recorded steps that each process has taken so far.
+    ///
+    /// Of the processes that may take an unrecorded step, only the first is listed.
     pub(super) fn candidates(&self, state: &TraceState, cut: &Cut) -> Vec<Candidate> {
         let (process_count, mut crashed) = (self.logs.steps.len(), None);
         // A restarting process was down in the meantime, so it must reach its restart label before any other process
         // continues.
-        for (n, taken) in cut[..process_count].iter().enumerate() {
-            let next = self.next_step(n, cut).filter(|step| step.starts_again);
+        for n in cut.marked(Mark::Restarting, 0) {
             // The rules for restarts leave out some behaviours, such as a crash step that comes later.
-            self.has_skipped.set(self.has_skipped.get() || next.is_some());
-            match next.map(|step| *step.label == *state.label(n)) {
+            self.has_skipped.set(true);
+            match self.next_step(n, cut).map(|step| *step.label == *state.label(n)) {
                 Some(false) => return vec![Candidate::Restart(n)],
-                Some(true) if !self.crashes.can_restart(n, state, *taken as usize) => return Vec::new(),
+                Some(true) if !self.crashes.can_restart(n, state, cut[n] as usize) => return Vec::new(),
                 Some(true) if self.has_crash_step(n, state, cut) => crashed = Some(Candidate::Restart(n)),
                 _ => {}
             }
         }
-        let mut recorded: Vec<_> = (0..cut.len()).filter_map(|n| Some((self.rank(n, cut)?, n))).collect();
-        recorded.sort_unstable();
-        let (first, count) = (recorded.first().map_or(0, |(rank, _)| *rank), recorded.len());
+        let (window, has_calls) = (self.heuristics.window, self.logs.has_calls);
+        let mut recorded = cut.lanes_within(&self.ranking, if has_calls { usize::MAX } else { window });
         if self.heuristics.sends_late {
             let only_writes = |step: &Step| step.accesses().iter().all(|access| access.is_write);
-            recorded.sort_by_cached_key(|(_, n)| self.next_step(*n, cut).is_some_and(only_writes));
+            recorded.sort_by_cached_key(|n| self.next_step(*n, cut).is_some_and(only_writes));
         }
         let called = |n: usize| self.next_step(n, cut).and_then(|step| step.called);
-        recorded.retain(|(rank, n)| called(*n).is_some() || *rank <= first + self.heuristics.window);
-        if recorded.len() < count {
+        if has_calls {
+            recorded.retain(|n| called(*n).is_some() || self.ranking.next(*n, cut) <= Some(cut.first_rank + window));
+        }
+        if recorded.len() < cut.active_count {
             self.has_skipped.set(true);
         }
-        if self.logs.has_calls {
+        if has_calls {
             // Real-time order: an operation must come after every operation that returned before it was invoked.
             let returned = (0..process_count).filter_map(|n| Some(self.next_step(n, cut)?.time)).min();
-            recorded.retain(|(_, n)| called(*n).is_none_or(|called| Some(called) <= returned));
+            recorded.retain(|n| called(*n).is_none_or(|called| Some(called) <= returned));
         }
-        let near =
-            recorded.iter().map(|&(_, n)| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
-        // An unrecorded process may take any step, and so may a recorded process after its log has ended. A client
-        // history is complete, however, so clients take no further steps. So is the record of merges.
-        let is_free = |n: &usize| match self.logs.steps[*n] {
-            Some(log) => log.len() == cut[*n] as usize && !self.logs.has_calls,
-            None => !self.merges.is_merger(*n),
-        };
-        let free = (0..process_count).filter(is_free).map(Candidate::Unrecorded);
+        let near = recorded.iter().map(|&n| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
+        let free = self.free_process(cut, 0).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
             let at = cut[*n] as usize;
             let (left, replicas) = (self.logs.in_doubt_count(*n, at), &self.problem.causality.replicas);
-            left > 0
-                && (self.heuristics.order == Order::Time || !replicas.has_survivor(Event::new(*n, at), left))
+            (self.heuristics.order == Order::Time || !replicas.has_survivor(Event::new(*n, at), left))
                 && self.crashes.can_restart(*n, state, at + left)
         };
-        let undone = (0..process_count).filter(is_undone);
+        let undone = cut.marked(Mark::InDoubt, 0).filter(is_undone);
         let (lost, undone): (Vec<_>, Vec<_>) = undone.partition(|n| self.is_next_step_undone(*n, cut));
         let (lost, undone) = (lost.into_iter().map(Candidate::Undone), undone.into_iter().map(Candidate::Undone));
         crashed.into_iter().chain(lost).chain(near).chain(undone).chain(free).collect()
     }
 
-    /// Returns the position of the next event of lane `n` in the search's order, if the lane has events left.
-    pub(super) fn rank(&self, n: usize, cut: &Cut) -> Option<usize> {
-        self.ranks[n].get(cut[n] as usize).copied()
+    /// Returns the first process from the index `first` that may take an unrecorded step. The record of merges is
+    /// complete, so that excludes the processes that replay them.
+    pub(super) fn free_process(&self, cut: &Cut, first: usize) -> Option<usize> {
+        cut.marked(Mark::Free, first).find(|n| !self.merges.is_merger(*n))
     }
 
     /// Returns `true` if the search should insert a crash of process `n` before its next recorded step.
@@ -116,16 +112,19 @@ impl<'m> TraceSearch<'m> {
         candidate: Candidate,
         NodeContents { state, cut, .. }: &NodeContents,
     ) -> Successors {
-        let (replicas, mut after, mut has_other_effects) = (&self.problem.causality.replicas, cut.clone(), false);
+        let (replicas, mut has_other_effects) = (&self.problem.causality.replicas, false);
+        let after = match candidate {
+            Candidate::Unrecorded(_) | Candidate::Restart(_) => cut.clone(),
+            Candidate::Undone(n) => cut.after(self.logs, &self.ranking, n, self.logs.in_doubt_count(n, cut[n] as usize)),
+            Candidate::Merge(n) | Candidate::Recorded(n) | Candidate::Alternatives(n) => {
+                cut.after(self.logs, &self.ranking, n, 1)
+            }
+        };
         let (transition, states) = match candidate {
             Candidate::Unrecorded(n) => (Transition::Unrecorded(n), self.unrecorded_states(n, state)),
             Candidate::Restart(n) => (Transition::Unrecorded(n), self.restarted_states(n, state, cut)),
-            Candidate::Undone(n) => {
-                after[n] += self.logs.in_doubt_count(n, cut[n] as usize) as u32;
-                (Transition::Skipped, vec![state.clone()])
-            }
+            Candidate::Undone(_) => (Transition::Skipped, vec![state.clone()]),
             Candidate::Merge(n) => {
-                after[n] += 1;
                 self.has_skipped.set(true);
                 let merge = (n - self.logs.steps.len(), cut[n] as usize);
                 match self.merges.merge((self.model, self.logs, replicas), merge, state) {
@@ -135,7 +134,6 @@ impl<'m> TraceSearch<'m> {
             }
             Candidate::Recorded(n) | Candidate::Alternatives(n) => {
                 let is_greedy = matches!(candidate, Candidate::Recorded(_));
-                after[n] += 1;
                 let (step, states) = (Event::new(n, cut[n] as usize), self.recorded_states(n, state, cut, is_greedy));
                 has_other_effects = states.1;
                 if let Some(next) = states.0.last() {
