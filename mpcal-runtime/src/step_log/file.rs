@@ -1,8 +1,8 @@
-//! The file of a step log. Frames go to its memory-mapped [`tail`] at once, and to its LZ4 stream when the tail is full.
+//! The file of a step log. Frames go to its memory-mapped [`tail`] at once, and to its LZ4 stream when that is full.
 //! If the file cannot be mapped, each step goes to the stream, with a system call.
 //!
-//! Most of a small step's cost is cache misses on memory that another core wrote last. Frames are therefore assembled in
-//! a buffer of the thread, and the mapping is their only shared copy.
+//! Most of a small step's cost is cache misses on memory that another core wrote last. Frames are therefore assembled
+//! in a buffer of the thread, and the mapping is their only shared copy.
 
 use std::cell::RefCell;
 use std::fs::{self, File};
@@ -25,8 +25,8 @@ const MAX_BLOCK: usize = 64 << 10;
 /// The flag in the length of an LZ4 block that marks it as uncompressed.
 const UNCOMPRESSED: u32 = 1 << 31;
 
-/// The mean length of a write, in bytes, below which frames are stored uncompressed. Such frames consist of ids and
-/// timestamps, on which LZ4 is slow and saves little.
+/// The mean length of a write, in bytes, below which frames are stored uncompressed. LZ4 would shrink them to about a
+/// third, but it is slow on their short matches, and the log is locked meanwhile.
 const MIN_COMPRESSED_WRITE: usize = 96;
 
 thread_local! {
@@ -84,6 +84,8 @@ impl StepFile {
     #[inline]
     pub(super) fn write(&mut self, build: impl Fn(&mut Frames<'_>)) {
         let mut write = |bytes: &mut Vec<u8>| {
+            // An earlier call may have panicked.
+            bytes.clear();
             let mut frames = Frames { bytes, tail: self.tail, longest: 0 };
             build(&mut frames);
             self.append(&frames);
@@ -220,5 +222,57 @@ mod mapping {
         pub(super) fn read(&self, _: usize, _: &mut [u8]) {}
 
         pub(super) fn store(&self, _: usize, _: u64) {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+
+    use super::*;
+
+    /// Returns the frames that a reader finds in the bytes of a file.
+    fn frames_in(file: &[u8]) -> Vec<u8> {
+        let has_tail = file[HEAD.len()..].starts_with(&tail::PREFIX);
+        let ((region, stream), mut frames) = (file.split_at(if has_tail { tail::END } else { HEAD.len() }), Vec::new());
+        // The stream has no end mark.
+        let _ = lz4_flex::frame::FrameDecoder::new(stream).read_to_end(&mut frames);
+        frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
+        frames
+    }
+
+    #[test]
+    fn the_file_has_every_frame_as_soon_as_it_is_written() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("1.steps");
+        let (mut file, mut expected) = (StepFile::create(&path).unwrap(), Vec::new());
+        for (count, length) in [(1, 0), (9_000, 20), (200, 1_000), (2, 3 * MAX_BLOCK), (5, 20)] {
+            for n in 0..count {
+                let rest = vec![n as u8; length];
+                file.write(|frames| frames.add(&7_u8, &rest));
+                expected.extend([&(length as u32 + 1).to_le_bytes()[..], &[7], &rest].concat());
+            }
+            assert!(frames_in(&fs::read(&path).unwrap()) == expected, "{count} frames of {length} bytes");
+        }
+        drop(file);
+        let bytes = fs::read(&path).unwrap();
+        assert!(frames_in(&bytes) == expected);
+        assert!(bytes.len() < expected.len() / 2, "the long frames are not compressed");
+    }
+
+    /// A process can be killed after any part of a flush has reached the stream, and before it has emptied the tail.
+    #[test]
+    fn an_interrupted_flush_loses_no_earlier_frame() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("1.steps");
+        let mut file = StepFile::create(&path).unwrap();
+        (0..100_u8).for_each(|n| file.write(|frames| frames.add(&n, &[n; 9])));
+        let before = fs::read(&path).unwrap();
+        drop(file);
+        let (after, expected) = (fs::read(&path).unwrap(), frames_in(&before));
+        assert_eq!(expected.len(), 100 * 14);
+        for end in before.len()..=after.len() {
+            assert!(frames_in(&[&before, &after[before.len()..end]].concat()) == expected, "the file ends at {end}");
+        }
     }
 }
