@@ -135,7 +135,21 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
 
     /// Adds an entry that maps `key` to `payload`. Does nothing if `key` is already present.
     pub(crate) fn insert(&mut self, key: K, payload: P) {
-        let (at_chunk, Err(at)) = self.find(&key) else { return };
+        if let (at_chunk, Err(at)) = self.find(&key) {
+            self.insert_at(at_chunk, at, key, payload);
+        }
+    }
+
+    /// Inserts like [`insert`](Self::insert), but with a single comparison if `key` is the greatest key.
+    pub(crate) fn push(&mut self, key: K, payload: P) {
+        let at_chunk = self.chunks.len().saturating_sub(1);
+        match self.entries(at_chunk) {
+            entries @ [.., (last, _)] if *last < key => self.insert_at(at_chunk, entries.len(), key, payload),
+            _ => self.insert(key, payload),
+        }
+    }
+
+    fn insert_at(&mut self, at_chunk: usize, at: usize, key: K, payload: P) {
         self.len += 1;
         let Some(chunk) = self.chunks.get_mut(at_chunk) else {
             return self.chunks.insert(0, Chunk::one((key, payload)));

@@ -168,13 +168,22 @@ impl<K: Data, V: Data> Function<K, V> {
 
     /// Returns the function restricted to the keys in the half-open range `from..to`.
     ///
-    /// Usually only the entries in the range are visited. A function with consecutive keys, such as `1..n`, is scanned
-    /// in full; consecutive means that the keys have consecutive [ordinals](Data::ordinal).
+    /// Only the entries in the range are visited.
     #[must_use]
     pub fn between(&self, from: &K, to: &K) -> Self {
         match &self.index {
-            KeyIndex::Dense(_) => {
-                self.iter().filter(|(k, _)| from <= k && k < to).map(|(k, v)| (k, v.clone())).collect()
+            KeyIndex::Dense(first) => {
+                let entry = |at: usize| Some((K::from_ordinal(first.wrapping_add(at as i64))?, self.values.get(at)?));
+                let (mut start, mut end) = (0, self.len());
+                while start < end {
+                    let middle = usize::midpoint(start, end);
+                    match entry(middle).is_some_and(|(key, _)| key < *from) {
+                        true => start = middle + 1,
+                        false => end = middle,
+                    }
+                }
+                let entries = (start..self.len()).map_while(entry).take_while(|(key, _)| key < to);
+                entries.map(|(key, value)| (key, value.clone())).collect()
             }
             KeyIndex::Sorted(sorted) => {
                 let entries = sorted.range(from, to);
@@ -568,7 +577,10 @@ mod tests {
     fn between_returns_a_half_open_key_range() {
         for f in [of([(2, 20), (3, 30), (4, 40)]), of([(4, 40), (2, 20), (9, 90), (3, 30)])] {
             assert_eq!(f.between(&3, &5), of([(3, 30), (4, 40)]));
-            assert_eq!(f.between(&4, &4), of([]));
+            for (from, to) in (-1..8).flat_map(|from| [(from, 4), (from, 99)]) {
+                let inside = f.iter().filter(|(key, _)| (from..to).contains(key));
+                assert_eq!(f.between(&from, &to), inside.map(|(key, value)| (key, *value)).collect());
+            }
             assert_eq!(f.between(&5, &1), of([]));
         }
     }

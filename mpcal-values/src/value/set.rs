@@ -335,7 +335,11 @@ impl<T: Data> FromIterator<T> for Set<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut set = Self::new();
         for x in items {
-            set.insert(x);
+            // The items are often in order, as when they are decoded. A new set tracks no changes.
+            match &mut set.0 {
+                Repr::Sorted(sorted, _) => sorted.push(x, ()),
+                Repr::Word(_) => set.insert(x),
+            }
         }
         set
     }
