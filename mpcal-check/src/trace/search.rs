@@ -190,8 +190,8 @@ struct NodeContents {
     state: TraceState,
     cut: Cut,
     candidates: Vec<Candidate>,
-    /// The number of candidates that the node started with, which are tried in turn. A later one enters the queue when
-    /// it is added.
+    /// The number of candidates that the node started with, which are tried in turn. A candidate that is added later is
+    /// queued at once.
     listed_count: usize,
     path: PathSummary,
     /// The parent node and the step from there. It is `None` for an initial state.
@@ -471,7 +471,8 @@ impl<'m> TraceSearch<'m> {
         }
         let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));
         let listed_count = candidates.len();
-        let contents = Some(Box::new(NodeContents { state, cut, candidates, listed_count, path, parent, key, same_key }));
+        let contents =
+            Some(Box::new(NodeContents { state, cut, candidates, listed_count, path, parent, key, same_key }));
         self.nodes.push(SearchNode { contents, taken });
         self.queue.push((self.priority(at, 0), at, Reverse(0)));
         self.drop_old_nodes();

@@ -109,62 +109,56 @@ impl<'e> Direct<'e> {
         &self.program.model
     }
 
+    // A `Value` is large, so each arm returns its `Result` unchanged. Unwrapping it would cost two copies.
     pub(super) fn value(&mut self, e: &'e Expr) -> Outcome<Value> {
-        Ok(match &e.kind {
-            ExprKind::Bool(value) => Value::Bool(*value),
-            ExprKind::Int(number) => Value::Int(*number),
-            ExprKind::Str(text) => text.value(),
-            ExprKind::ModelValue(name) => Value::Model((&**name).into()),
-            ExprKind::DefaultInit => Value::DEFAULT_INIT,
+        match &e.kind {
+            ExprKind::Bool(value) => Ok(Value::Bool(*value)),
+            ExprKind::Int(number) => Ok(Value::Int(*number)),
+            ExprKind::Str(text) => Ok(text.value()),
+            ExprKind::ModelValue(name) => Ok(Value::Model((&**name).into())),
+            ExprKind::DefaultInit => Ok(Value::DEFAULT_INIT),
             ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
-                self.input(e).ok_or(Declined)?.clone()
+                self.input(e).cloned().ok_or(Declined)
             }
-            ExprKind::Bound(id) => self.name(*id)?,
+            ExprKind::Bound(id) => self.name(*id),
             ExprKind::Constant(id) => match self.model().constants[id.index()].replaced {
-                Some(by) => self.call(by, &[])?,
-                None => self.program.constants[id.index()].clone(),
+                Some(by) => self.call(by, &[]),
+                None => Ok(self.program.constants[id.index()].clone()),
             },
-            ExprKind::Call(id, arguments) => self.call(*id, arguments)?,
+            ExprKind::Call(id, arguments) => self.call(*id, arguments),
             ExprKind::CallConstant(id, arguments) => {
-                self.call(self.model().constants[id.index()].replaced.ok_or(Declined)?, arguments)?
+                self.call(self.model().constants[id.index()].replaced.ok_or(Declined)?, arguments)
             }
             ExprKind::CallBound(id, arguments) => match self.names.iter().rfind(|(own, _)| own == id) {
                 Some(&(_, Meaning::Definition(own))) if own.parameters.len() == arguments.len() => {
-                    self.with_arguments(&own.parameters, arguments, |this| this.value(&own.body))?
+                    self.with_arguments(&own.parameters, arguments, |this| this.value(&own.body))
                 }
-                _ => return Err(Declined),
+                _ => Err(Declined),
             },
-            ExprKind::Builtin(op, operands) => self.builtin(op.id, operands)?,
-            ExprKind::And(list) => Value::Bool(!self.has_operand(list, false)?),
-            ExprKind::Or(list) => Value::Bool(self.has_operand(list, true)?),
-            ExprKind::Index(function, key) => {
-                let key = self.value(key)?;
-                self.entry(function, &key)?
-            }
-            ExprKind::Field(record, field) => self.entry(record, &field.value())?,
-            ExprKind::Tuple(list) => Value::Seq(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
-            ExprKind::Set(list) => Value::Set(list.iter().map(|e| self.value(e)).collect::<Outcome<_>>()?),
+            ExprKind::Builtin(op, operands) => self.builtin(op.id, operands),
+            ExprKind::And(_) | ExprKind::Or(_) => self.truth(e).map(Value::Bool),
+            ExprKind::Index(..) | ExprKind::Field(..) => self.inspect(e, |value| Ok(value.clone())),
+            ExprKind::Tuple(list) => list.iter().map(|e| self.value(e)).collect::<Outcome<_>>().map(Value::Seq),
+            ExprKind::Set(list) => list.iter().map(|e| self.value(e)).collect::<Outcome<_>>().map(Value::Set),
             ExprKind::Record(fields) => {
                 let mut values = Vec::with_capacity(fields.len());
                 for (_, e) in fields {
                     values.push(self.value(e)?);
                 }
-                Value::record_of(&fields.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), values)
+                Ok(Value::record_of(&fields.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), values))
             }
-            ExprKind::Function(bindings, body) => {
-                self.single_update(bindings, body).or_else(|_| self.comprehension(e))?
-            }
+            ExprKind::Function(bindings, body) => self.single_update(bindings, body).or_else(|_| self.comprehension(e)),
             ExprKind::Filter(..) | ExprKind::Map(..) | ExprKind::Quantified(..) | ExprKind::Choose(..) => {
-                self.comprehension(e)?
+                self.comprehension(e)
             }
             ExprKind::Except(base, updates) => {
                 let mut whole = self.value(base)?;
                 updates.iter().try_for_each(|update| self.update(&mut whole, update))?;
-                whole
+                Ok(whole)
             }
             ExprKind::If(condition, a, b) => {
                 let branch = if self.truth(condition)? { a } else { b };
-                self.value(branch)?
+                self.value(branch)
             }
             ExprKind::Case(arms, other) => {
                 for (guard, value) in arms {
@@ -172,31 +166,40 @@ impl<'e> Direct<'e> {
                         return self.value(value);
                     }
                 }
-                self.value(other.as_deref().ok_or(Declined)?)?
+                self.value(other.as_deref().ok_or(Declined)?)
             }
             ExprKind::Let(definitions, body) => self.scoped(|this| {
                 this.names.extend(definitions.iter().map(|own| (own.bound, Meaning::Definition(own))));
                 this.value(body)
-            })?,
-            ExprKind::RecordSet(fields) => self.record_set(fields)?,
-            ExprKind::FunctionSet(from, to) => self.function_set(from, to)?,
+            }),
+            ExprKind::RecordSet(fields) => self.record_set(fields),
+            ExprKind::FunctionSet(from, to) => self.function_set(from, to),
             ExprKind::Read(..)
             | ExprKind::OperatorRef(_)
             | ExprKind::BuiltinRef(_)
             | ExprKind::Lambda(..)
-            | ExprKind::Opaque(..) => return Err(Declined),
-        })
+            | ExprKind::Opaque(..) => Err(Declined),
+        }
     }
 
-    /// Evaluates `function[key]`.
-    fn entry(&mut self, function: &'e Expr, key: &Value) -> Outcome<Value> {
-        Ok(match self.stored(function) {
-            Some(function) => rt::value_index(function, key)?,
-            None => rt::value_index(&self.value(function)?, key)?,
-        })
+    /// Calls `look` with the value of `e`. A stored value, or an entry of one, is not cloned.
+    #[inline]
+    fn inspect<T>(&mut self, e: &'e Expr, look: impl FnOnce(&Value) -> Outcome<T>) -> Outcome<T> {
+        if let Some(value) = self.stored(e) {
+            return look(value);
+        }
+        let (function, key) = match &e.kind {
+            ExprKind::Index(function, key) => (function, self.value(key)?),
+            ExprKind::Field(record, field) => (record, field.value()),
+            _ => return look(&self.value(e)?),
+        };
+        match self.stored(function) {
+            Some(function) => look(rt::value_at(function, &key)?),
+            None => look(rt::value_at(&self.value(function)?, &key)?),
+        }
     }
 
-    /// Returns the value of `e` without cloning it, if `e` is a name that has a value, or a field of one.
+    /// Returns the value of `e` without cloning it, if `e` consists of names that have values, indices and fields.
     fn stored(&self, e: &Expr) -> Option<&Value> {
         match &e.kind {
             ExprKind::Bound(id) => match self.names.iter().rfind(|(own, _)| own == id) {
@@ -205,19 +208,36 @@ impl<'e> Direct<'e> {
                 None => self.scope.name_value(*id),
             },
             ExprKind::Field(record, field) => rt::value_at(self.stored(record)?, &field.value()).ok(),
-            ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => self.input(e),
+            ExprKind::Index(function, key) => {
+                let key = self.stored(key)?;
+                rt::value_at(self.stored(function)?, key).ok()
+            }
+            ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
+                self.input(e)
+            }
             _ => None,
         }
     }
 
     pub(super) fn truth(&mut self, e: &'e Expr) -> Outcome<bool> {
-        let Value::Bool(holds) = self.value(e)? else { return Err(Declined) };
-        Ok(holds)
+        let known = match &e.kind {
+            ExprKind::And(list) => Some(!self.has_operand(list, false)?),
+            ExprKind::Or(list) => Some(self.has_operand(list, true)?),
+            ExprKind::Builtin(op, operands) => self.predicate(op.id, operands)?,
+            _ => None,
+        };
+        let as_truth = |value: &Value| if let Value::Bool(holds) = value { Ok(*holds) } else { Err(Declined) };
+        known.map_or_else(|| self.inspect(e, as_truth), Ok)
     }
 
     fn integer(&mut self, e: &'e Expr) -> Outcome<i64> {
-        let Value::Int(number) = self.value(e)? else { return Err(Declined) };
-        Ok(number)
+        let known = match &e.kind {
+            ExprKind::Int(number) => Some(*number),
+            ExprKind::Builtin(op, operands) => self.arithmetic(op.id, operands)?,
+            _ => None,
+        };
+        let as_integer = |value: &Value| if let Value::Int(number) = value { Ok(*number) } else { Err(Declined) };
+        known.map_or_else(|| self.inspect(e, as_integer), Ok)
     }
 
     fn set(&mut self, e: &'e Expr) -> Outcome<Set<Value>> {
@@ -269,10 +289,10 @@ impl<'e> Direct<'e> {
         if let Some(known) = cache.and_then(OnceLock::get) {
             return known.clone().ok_or(Declined);
         }
-        let value = self.with_arguments(&operator.parameters, arguments, |this| this.value(&operator.body));
-        if let Some(cache) = cache {
-            let _ = cache.set(value.as_ref().ok().cloned());
-        }
+        let mut evaluate = || self.with_arguments(&operator.parameters, arguments, |this| this.value(&operator.body));
+        let Some(cache) = cache else { return evaluate() };
+        let value = evaluate();
+        let _ = cache.set(value.as_ref().ok().cloned());
         value
     }
 

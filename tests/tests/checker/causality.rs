@@ -191,6 +191,36 @@ fn a_read_determines_the_function_that_a_macro_chooses() {
     }
 }
 
+/// The filter ranges over more elements than a set can have, so only the logged ones may be tested.
+#[test]
+fn a_subset_of_a_filter_is_checked_element_by_element() {
+    let block = "mapping macro Evens { read {
+          with (some \\in SUBSET {n \\in 1..2000000000 : n % 2 = 0}) { yield some; }; } write { yield $value; } }
+        archetype A(ref x) variables t; { go: t := x; }
+        variables x = 0;
+        process (a = 1) == instance A(ref x) mapping x via Evens;";
+    for (heard, expected) in [([2, 1_000_000], true), ([2, 7], false), ([0, 2], false)] {
+        let read = ("x", false, Value::Seq(Seq::new()), Value::Set(heard.map(Value::Int).into()));
+        assert_eq!(is_valid(&validate(block, &log_of(&[("A", 1, "go", vec![read])]), &[], 100)), expected, "{heard:?}");
+    }
+}
+
+/// There are more processes than the first search's window has steps, and only the last unrecorded one can add 100.
+#[test]
+fn each_of_many_processes_can_take_a_step() {
+    let block = "archetype A(ref x) { go: x := x + 1; }
+        archetype B(ref x) { go: await self = 0 /\\ x = 150; x := x + 100; }
+        variables x = 0;
+        process (a \\in 1..200) == instance A(ref x);
+        process (b \\in -20..0) == instance B(ref x);";
+    for (jump, expected) in [(0, 0), (100, 1)] {
+        let add = |n: i64, x: i64| step("A", 200 - n, &[("x", false, x), ("x", true, x + 1)]);
+        let steps: Vec<_> = (0..200).map(|n| add(n, if n < 150 { n } else { n + jump })).collect();
+        let verdict = validate(block, &log_of(&steps), &[], 5_000).verdict;
+        assert!(matches!(verdict, Verdict::Explained { steps: 200, others, .. } if others == expected), "{verdict:?}");
+    }
+}
+
 /// The sender's model could send the message after its log has ended, which only a killed process may have done.
 #[test]
 fn a_message_that_was_never_sent_is_a_mismatch() {

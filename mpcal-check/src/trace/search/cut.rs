@@ -1,7 +1,7 @@
 //! [`Cut`]: a position in a recording.
 //!
-//! A cut is persistent, and caches what the search needs to know about all [lanes](crate::trace::schedule) together. A
-//! step therefore takes logarithmic time in the number of processes.
+//! A cut is persistent, and caches what the search needs to know about all [lanes](crate::trace::schedule) together. In
+//! a search with a small window, a step therefore takes logarithmic time in the number of processes.
 
 use std::hash::BuildHasher;
 use std::ops::Index;
@@ -40,7 +40,7 @@ impl Ranking {
     }
 }
 
-/// A property that few processes have at any one cut.
+/// A property of a process that rarely changes from one cut to the next.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Mark {
     /// The next step follows a restart.
@@ -90,7 +90,7 @@ impl Cut {
         }
     }
 
-    /// Returns the cut after the next `count` events of lane `n`, which must not be 0.
+    /// Returns the cut after the next `count` events of lane `n`. `count` must not be 0.
     pub(super) fn after(&self, logs: &Logs<'_>, ranking: &Ranking, n: usize, count: usize) -> Self {
         let (mut next, from) = (self.clone(), self[n] as usize);
         let (to, hash) = (from + count, |taken: usize| FixedState::default().hash_one((n, taken)));

@@ -28,7 +28,7 @@ impl<'m> TraceSearch<'m> {
     /// Returns the steps that the search should try from the model state `state`, with the most likely first. `cut`
     /// holds the number of recorded steps that each process has taken so far.
     ///
-    /// Of the processes that may take an unrecorded step, only the first is listed.
+    /// Of the processes that may take an unrecorded step, only the first is listed. Trying one adds the next.
     pub(super) fn candidates(&self, state: &TraceState, cut: &Cut) -> Vec<Candidate> {
         let (process_count, mut crashed) = (self.logs.steps.len(), None);
         // A restarting process was down in the meantime, so it must reach its restart label before any other process
@@ -61,7 +61,8 @@ impl<'m> TraceSearch<'m> {
             let returned = (0..process_count).filter_map(|n| Some(self.next_step(n, cut)?.time)).min();
             recorded.retain(|n| called(*n).is_none_or(|called| Some(called) <= returned));
         }
-        let near = recorded.iter().map(|&n| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
+        let near =
+            recorded.iter().map(|&n| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
         let free = self.free_process(cut, 0).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
             let at = cut[*n] as usize;
@@ -115,7 +116,9 @@ impl<'m> TraceSearch<'m> {
         let (replicas, mut has_other_effects) = (&self.problem.causality.replicas, false);
         let after = match candidate {
             Candidate::Unrecorded(_) | Candidate::Restart(_) => cut.clone(),
-            Candidate::Undone(n) => cut.after(self.logs, &self.ranking, n, self.logs.in_doubt_count(n, cut[n] as usize)),
+            Candidate::Undone(n) => {
+                cut.after(self.logs, &self.ranking, n, self.logs.in_doubt_count(n, cut[n] as usize))
+            }
             Candidate::Merge(n) | Candidate::Recorded(n) | Candidate::Alternatives(n) => {
                 cut.after(self.logs, &self.ranking, n, 1)
             }

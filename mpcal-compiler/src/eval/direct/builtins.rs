@@ -10,26 +10,8 @@ use crate::ir::resolved::{Expr, ExprKind};
 impl<'e> Direct<'e> {
     pub(super) fn builtin(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Value> {
         Ok(match (op, operands) {
-            (Op::True, []) => Value::Bool(true),
-            (Op::False, []) => Value::Bool(false),
             (Op::Boolean, []) => Value::Set([false, true].map(Value::Bool).into()),
             (Op::EmptyBag, []) => Value::Seq(Seq::new()),
-            (Op::Not, [a]) => Value::Bool(!self.truth(a)?),
-            (Op::And, _) => Value::Bool(!self.has_operand(operands, false)?),
-            (Op::Or, _) => Value::Bool(self.has_operand(operands, true)?),
-            (Op::Implies, [a, b]) => Value::Bool(!self.truth(a)? || self.truth(b)?),
-            (Op::Equivalent, [a, b]) => Value::Bool(self.truth(a)? == self.truth(b)?),
-            (Op::Equal | Op::NotEqual, [a, b]) => {
-                Value::Bool(self.value(a)?.equal(&self.value(b)?)? == (op == Op::Equal))
-            }
-            (Op::In | Op::NotIn, [element, set]) => {
-                let element = self.value(element)?;
-                Value::Bool(self.contains(set, &element)? == (op == Op::In))
-            }
-            (Op::SubsetEq, [a, b]) => {
-                let elements = self.set(a)?;
-                Value::Bool(self.contains_all(b, &mut elements.iter())?)
-            }
             (Op::Union, [a, b]) => Value::Set(sets::union(self.set(a)?, self.set(b)?)),
             (Op::Intersection, [a, b]) => {
                 let (a, b) = (self.set(a)?, self.set(b)?);
@@ -45,10 +27,7 @@ impl<'e> Direct<'e> {
                 Value::Set(self.set(a)?.iter().try_fold(Default::default(), add)?)
             }
             (Op::Product, _) => self.product(operands)?,
-            (Op::Domain, [a]) => Value::Set(rt::value_domain(&self.value(a)?)?),
-            (Op::Cardinality, [a]) => Value::Int(i64::try_from(self.cardinality(a)?).map_err(|_| Declined)?),
-            (Op::Negate, [a]) => Value::Int(rt::negate(self.integer(a)?)?),
-            (Op::Len, [a]) => Value::Int(rt::len(&self.sequence(a)?)),
+            (Op::Domain, [a]) => Value::Set(self.inspect(a, |a| Ok(rt::value_domain(a)?))?),
             (Op::Head, [a]) => rt::head(&self.sequence(a)?)?,
             (Op::Tail, [a]) => Value::Seq(rt::tail::<Value>(self.sequence(a)?)?),
             (Op::Append, [a, b]) => Value::Seq(rt::append(self.sequence(a)?, &self.value(b)?)),
@@ -61,27 +40,60 @@ impl<'e> Direct<'e> {
             (Op::Merge, [a, b]) => merge(self.value(a)?, self.value(b)?)?,
             (Op::Assert, [a, _]) if self.truth(a)? => Value::Bool(true),
             (Op::TLCEval, [a]) => self.value(a)?,
-            (_, [a, b]) => self.arithmetic(op, a, b)?,
-            _ => return Err(Declined),
+            (Op::Range, [a, b]) => sets::range(self.integer(a)?, self.integer(b)?)?,
+            _ => match self.arithmetic(op, operands)? {
+                Some(number) => Value::Int(number),
+                None => Value::Bool(self.predicate(op, operands)?.ok_or(Declined)?),
+            },
         })
     }
 
-    fn arithmetic(&mut self, op: Op, a: &'e Expr, b: &'e Expr) -> Outcome<Value> {
-        let apply: fn(i64, i64) -> Outcome<Value> = match op {
-            Op::Less => |a, b| Ok(Value::Bool(a < b)),
-            Op::Greater => |a, b| Ok(Value::Bool(a > b)),
-            Op::LessEqual => |a, b| Ok(Value::Bool(a <= b)),
-            Op::GreaterEqual => |a, b| Ok(Value::Bool(a >= b)),
-            Op::Plus => |a, b| Ok(Value::Int(rt::add(a, b)?)),
-            Op::Minus => |a, b| Ok(Value::Int(rt::subtract(a, b)?)),
-            Op::Times => |a, b| Ok(Value::Int(rt::multiply(a, b)?)),
-            Op::Div => |a, b| Ok(Value::Int(rt::divide(a, b)?)),
-            Op::Mod => |a, b| Ok(Value::Int(rt::modulo(a, b)?)),
-            Op::Power => |a, b| Ok(Value::Int(rt::power(a, b)?)),
-            Op::Range => sets::range,
-            _ => return Err(Declined),
-        };
-        apply(self.integer(a)?, self.integer(b)?)
+    /// Evaluates an operator whose result is a Boolean. Returns `None` for any other operator.
+    pub(super) fn predicate(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Option<bool>> {
+        Ok(Some(match (op, operands) {
+            (Op::True, []) => true,
+            (Op::False, []) => false,
+            (Op::Not, [a]) => !self.truth(a)?,
+            (Op::And, _) => !self.has_operand(operands, false)?,
+            (Op::Or, _) => self.has_operand(operands, true)?,
+            (Op::Implies, [a, b]) => !self.truth(a)? || self.truth(b)?,
+            (Op::Equivalent, [a, b]) => self.truth(a)? == self.truth(b)?,
+            (Op::Equal | Op::NotEqual, [a, b]) => {
+                let b = self.value(b)?;
+                self.inspect(a, |a| Ok(a.equal(&b)?))? == (op == Op::Equal)
+            }
+            (Op::In | Op::NotIn, [element, set]) => {
+                let element = self.value(element)?;
+                self.contains(set, &element)? == (op == Op::In)
+            }
+            (Op::SubsetEq, [a, b]) => {
+                let elements = self.set(a)?;
+                self.contains_all(b, &mut elements.iter())?
+            }
+            (Op::Less, [a, b]) => self.integer(a)? < self.integer(b)?,
+            (Op::Greater, [a, b]) => self.integer(a)? > self.integer(b)?,
+            (Op::LessEqual, [a, b]) => self.integer(a)? <= self.integer(b)?,
+            (Op::GreaterEqual, [a, b]) => self.integer(a)? >= self.integer(b)?,
+            _ => return Ok(None),
+        }))
+    }
+
+    /// Evaluates an operator whose result is an integer. Returns `None` for any other operator.
+    pub(super) fn arithmetic(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Option<i64>> {
+        Ok(Some(match (op, operands) {
+            (Op::Cardinality, [a]) => i64::try_from(self.cardinality(a)?).map_err(|_| Declined)?,
+            (Op::Len, [a]) => {
+                self.inspect(a, |a| if let Value::Seq(a) = a { Ok(rt::len(a)) } else { Err(Declined) })?
+            }
+            (Op::Negate, [a]) => rt::negate(self.integer(a)?)?,
+            (Op::Plus, [a, b]) => rt::add(self.integer(a)?, self.integer(b)?)?,
+            (Op::Minus, [a, b]) => rt::subtract(self.integer(a)?, self.integer(b)?)?,
+            (Op::Times, [a, b]) => rt::multiply(self.integer(a)?, self.integer(b)?)?,
+            (Op::Div, [a, b]) => rt::divide(self.integer(a)?, self.integer(b)?)?,
+            (Op::Mod, [a, b]) => rt::modulo(self.integer(a)?, self.integer(b)?)?,
+            (Op::Power, [a, b]) => rt::power(self.integer(a)?, self.integer(b)?)?,
+            _ => return Ok(None),
+        }))
     }
 
     /// Evaluates `SelectSeq(sequence, test)`.

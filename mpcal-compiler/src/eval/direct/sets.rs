@@ -9,7 +9,7 @@ use super::builtins::length;
 use super::{Declined, Direct, Outcome};
 use crate::base::operators::Op;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Expr, ExprKind};
+use crate::ir::resolved::{Binding, Expr, ExprKind};
 
 /// The largest range, product or power set that the shortcut builds. `mpcal-eval` keeps larger ones symbolic.
 const MAX_BUILT: usize = 1 << 12;
@@ -197,7 +197,7 @@ impl<'e> Direct<'e> {
                 (Op::Range, [first, last], Value::Int(number)) => {
                     Ok((self.integer(first)?..=self.integer(last)?).contains(number))
                 }
-                (Op::Domain, [function], _) => Ok(rt::in_domain(element, &self.value(function)?)?),
+                (Op::Domain, [function], _) => self.inspect(function, |own| Ok(rt::in_domain(element, own)?)),
                 (Op::Union, [a, b], _) => Ok(self.contains(a, element)? || self.contains(b, element)?),
                 (Op::Intersection, [a, b], _) => Ok(self.contains(a, element)? && self.contains(b, element)?),
                 (Op::Difference, [a, b], _) => Ok(self.contains(a, element)? && !self.contains(b, element)?),
@@ -220,6 +220,9 @@ impl<'e> Direct<'e> {
             (ExprKind::FunctionSet(from, to), Value::Function(function)) => {
                 Ok(self.set(from)? == rt::domain(function) && self.contains_all(to, &mut function.values())?)
             }
+            (ExprKind::Filter(Binding { names, tuple: false, .. }, _), _) if names.len() == 1 => {
+                self.contains_all(set, &mut std::iter::once(element))
+            }
             (ExprKind::Call(id, arguments), _) => {
                 let operator = &self.model().operators[id.index()];
                 match self.constant_set(set) {
@@ -234,6 +237,16 @@ impl<'e> Direct<'e> {
 
     /// Returns `true` if `set` contains each of the `elements`.
     pub(super) fn contains_all(&mut self, set: &'e Expr, elements: &mut dyn Iterator<Item = &Value>) -> Outcome<bool> {
+        if let ExprKind::Filter(Binding { names, tuple: false, set: base }, test) = &set.kind {
+            if let [name] = names[..] {
+                let elements: Vec<_> = elements.collect();
+                let mut has_all = self.contains_all(base, &mut elements.iter().copied())?;
+                for element in elements {
+                    has_all = has_all && self.with_name(name, element, |this| this.truth(test))?;
+                }
+                return Ok(has_all);
+            }
+        }
         let is_symbolic = match &set.kind {
             ExprKind::Builtin(op, _) => matches!(op.id, Op::Range | Op::PowerSet),
             kind => matches!(kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..)),

@@ -86,7 +86,12 @@ impl<'e> Direct<'e> {
         }
     }
 
-    fn with_name<T>(&mut self, name: BoundId, value: &Value, work: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
+    pub(super) fn with_name<T>(
+        &mut self,
+        name: BoundId,
+        value: &Value,
+        work: impl FnOnce(&mut Self) -> Outcome<T>,
+    ) -> Outcome<T> {
         self.scoped(|this| {
             this.names.push((name, Meaning::Value(value.clone())));
             work(this)
