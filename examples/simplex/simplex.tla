@@ -49,10 +49,11 @@ HasQuorum(signed, node) ==
   /\ node \notin Liars
   /\ Cardinality({other \in DOMAIN signed : other \in Liars \/ signed[other] = signed[node]}) >= Quorum
 
-\* For each slot, the value that a quorum can have signed. There is at most one such value per slot.
-Certificates(signed) ==
-  [slot \in {slot \in DOMAIN signed : \E node \in DOMAIN signed[slot] : HasQuorum(signed[slot], node)} |->
-     signed[slot][CHOOSE node \in DOMAIN signed[slot] : HasQuorum(signed[slot], node)]]
+\* TRUE if a quorum can have signed one value. `signed` has the signed values of one slot, by signer.
+IsCertified(signed) == \E node \in DOMAIN signed : HasQuorum(signed, node)
+
+\* The value that a quorum can have signed. There is at most one.
+Certificate(signed) == signed[CHOOSE node \in DOMAIN signed : HasQuorum(signed, node)]
 
 \* TRUE if `block` is valid in `slot`: its parent is certified, and every slot in between has a skip certificate.
 IsValid(block, slot, blocks, skips) ==
@@ -84,14 +85,13 @@ Path(blocks, start, slot) ==
     }
   }
 
-  \* The quorum certificates that have arrived so far, by slot. A node that has a certificate forwards it to all other
-  \* nodes.
-  mapping macro Certified {
+  \* The quorum certificates of one kind that have arrived so far, for the slots from `first` on. A node that has a
+  \* certificate forwards it to all others. `certified[kind][first]` holds only its indices, not the values.
+  mapping macro Certified(ref said) {
     read {
-      with (all = Certificates($variable)) {
-        with (arrived \in SUBSET DOMAIN all) {
-          yield [slot \in arrived |-> all[slot]];
-        };
+      with (signed = said[$variable.kind];
+            arrived \in SUBSET {slot \in Slots : slot >= $variable.first /\ IsCertified(signed[slot])}) {
+        yield [slot \in arrived |-> Certificate(signed[slot])];
       };
     }
     write {
@@ -111,7 +111,7 @@ Path(blocks, start, slot) ==
     }
   }
 
-  archetype Node(ref said[_][_], ref certified[_], ref late[_], ref wish)
+  archetype Node(ref said[_][_], ref certified[_][_], ref late[_], ref wish)
   variables slot = 1, tip = 0, voted = 0, skipped = 0;
   {
     listen:
@@ -130,7 +130,7 @@ Path(blocks, start, slot) ==
           with (heard = said[Proposal][slot]) {
             await Leader(slot) \in DOMAIN heard;
             with (block = heard[Leader(slot)]) {
-              await IsValid(block, slot, certified[Vote], certified[Skip]);
+              await IsValid(block, slot, certified[Vote][block.parent], certified[Skip][block.parent]);
               voted := slot;
               said[Vote][slot] := block;
             };
@@ -140,7 +140,7 @@ Path(blocks, start, slot) ==
           skipped := slot;
           said[Skip][slot] := NoBlock;
         } or {
-          with (blocks = certified[Vote]) {
+          with (blocks = certified[Vote][slot]) {
             await slot \in DOMAIN blocks;
             \* A node that has voted to skip the slot must not vote to finalize it.
             if (skipped < slot) {
@@ -151,7 +151,7 @@ Path(blocks, start, slot) ==
             late[self] := TRUE;
           };
         } or {
-          await slot \in DOMAIN certified[Skip];
+          await slot \in DOMAIN certified[Skip][slot];
           slot := slot + 1;
           late[self] := TRUE;
         };
@@ -159,12 +159,12 @@ Path(blocks, start, slot) ==
   }
 
   \* Reconstructs the log from the certificates alone, and delivers it in batches.
-  archetype Reader(ref certified[_], ref log[_])
+  archetype Reader(ref certified[_][_], ref log[_])
   variables last = 0;
   {
     read:
       while (TRUE) {
-        with (blocks = certified[Vote]; slot \in {slot \in DOMAIN certified[Final] : slot > last}) {
+        with (blocks = certified[Vote][last + 1]; slot \in DOMAIN certified[Final][last + 1]) {
           with (path = Path(blocks, last, slot)) {
             await Head(path) <= last;
             assert Head(path) = last;
@@ -178,6 +178,7 @@ Path(blocks, start, slot) ==
   variables
     said \in {[kind \in {Proposal, Vote, Skip, Final} |-> [slot \in Slots |->
                  [liar \in IF slot \in silent THEN {} ELSE Liars |-> NoBlock]]] : silent \in SUBSET Silent};
+    certified = [kind \in {Vote, Skip, Final} |-> [first \in 0..(NumSlots + 1) |-> [kind |-> kind, first |-> first]]];
     late = [node \in Honest |-> 1];
     wish = NumSlots;
     \* @type: Int -> Set(Seq($entry));
@@ -185,17 +186,17 @@ Path(blocks, start, slot) ==
 
   fair process (member \in Honest) == instance Node(
     ref said[_][_],
-    ref said[_],
+    ref certified[_][_],
     ref late[_],
     ref wish
   )
-    mapping @1[_][_] via SignedLink
-    mapping @2[_] via Certified
+    mapping said[_][_] via SignedLink
+    mapping certified[_][_] via Certified(ref said)
     mapping late[_] via Patience
     mapping wish via Requests(Values);
 
-  fair process (user \in Readers) == instance Reader(ref said[_], ref log[_])
-    mapping said[_] via Certified
+  fair process (user \in Readers) == instance Reader(ref certified[_][_], ref log[_])
+    mapping certified[_][_] via Certified(ref said)
     mapping log[_] via Replies;
 }
 
@@ -203,84 +204,93 @@ Path(blocks, start, slot) ==
 --algorithm Simplex {
   variables
     said \in {[kind \in {Proposal, Vote, Skip, Final} |->
-                [slot2 \in Slots |-> [liar \in (IF slot2 \in silent THEN {} ELSE Liars) |-> NoBlock]]]
+                [slot \in Slots |-> [liar \in (IF slot \in silent THEN {} ELSE Liars) |-> NoBlock]]]
              : silent \in SUBSET Silent};
+    certified = [kind \in {Vote, Skip, Final} |-> [first \in 0..NumSlots + 1 |-> [kind |-> kind, first |-> first]]];
     late = [node \in Honest |-> 1];
     wish = NumSlots;
     log = [reader \in Readers |-> {}];
 
   fair process (member \in Honest)
-  variables slot = 1; tip = 0; voted = 0; skipped = 0;
+  variables slot2 = 1; tip = 0; voted = 0; skipped = 0;
   {
     listen:
       while (TRUE) {
-        await slot <= NumSlots;
+        await slot2 <= NumSlots;
         either {
-          await self = Leader(slot) /\ voted < slot;
-          voted := slot;
+          await self = Leader(slot2) /\ voted < slot2;
+          voted := slot2;
           \* Read wish via Requests
           await wish > 0;
           with (request \in Values) {
             wish := wish - 1;
             with (block = [parent |-> tip, value |-> request]) {
               \* Write said[Proposal][slot] via SignedLink
-              with (said2 = [said EXCEPT ![Proposal][slot] = self :> block @@ said[Proposal][slot]]) {
+              with (said2 = [said EXCEPT ![Proposal][slot2] = self :> block @@ said[Proposal][slot2]]) {
                 \* Write said[Vote][slot] via SignedLink
-                said := [said2 EXCEPT ![Vote][slot] = self :> block @@ said2[Vote][slot]];
+                said := [said2 EXCEPT ![Vote][slot2] = self :> block @@ said2[Vote][slot2]];
               };
             };
           };
         } or {
           \* A node votes for a valid proposal even if it has already voted to skip the slot.
-          await voted < slot;
+          await voted < slot2;
           \* Read said[Proposal][slot] via SignedLink
-          with (heard \in SUBSET (DOMAIN said[Proposal][slot]);
+          with (heard \in SUBSET (DOMAIN said[Proposal][slot2]);
                 lies \in [Liars -> Blocks];
-                heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[Proposal][slot][node]]) {
-            await Leader(slot) \in DOMAIN heard2;
-            with (block = heard2[Leader(slot)]) {
-              \* Read certified[Vote] via Certified
-              with (all = Certificates(said[Vote]); arrived \in SUBSET (DOMAIN all)) {
-                \* Read certified[Skip] via Certified
-                with (all2 = Certificates(said[Skip]); arrived2 \in SUBSET (DOMAIN all2)) {
-                  await IsValid(block, slot, [slot2 \in arrived |-> all[slot2]], [slot2 \in arrived2 |-> all2[slot2]]);
+                heard2 = [node \in heard |-> IF node \in Liars THEN lies[node] ELSE said[Proposal][slot2][node]]) {
+            await Leader(slot2) \in DOMAIN heard2;
+            with (block = heard2[Leader(slot2)]) {
+              \* Read certified[Vote][block.parent] via Certified
+              with (signed = said[certified[Vote][block.parent].kind];
+                    arrived \in SUBSET {slot \in Slots :
+                                         slot >= certified[Vote][block.parent].first /\ IsCertified(signed[slot])}) {
+                \* Read certified[Skip][block.parent] via Certified
+                with (signed2 = said[certified[Skip][block.parent].kind];
+                      arrived2 \in SUBSET {slot \in Slots :
+                                            /\ slot >= certified[Skip][block.parent].first
+                                            /\ IsCertified(signed2[slot])}) {
+                  await IsValid(block, slot2, [slot \in arrived |-> Certificate(signed[slot])],
+                                [slot \in arrived2 |-> Certificate(signed2[slot])]);
                 };
               };
-              voted := slot;
+              voted := slot2;
               \* Write said[Vote][slot] via SignedLink
-              said[Vote][slot] := self :> block @@ said[Vote][slot];
+              said[Vote][slot2] := self :> block @@ said[Vote][slot2];
             };
           };
         } or {
           \* Read late[self] via Patience
           with (fires \in {FALSE, late[self] \in Hasty}) {
-            await skipped < slot /\ fires;
+            await skipped < slot2 /\ fires;
           };
-          skipped := slot;
+          skipped := slot2;
           \* Write said[Skip][slot] via SignedLink
-          said[Skip][slot] := self :> NoBlock @@ said[Skip][slot];
+          said[Skip][slot2] := self :> NoBlock @@ said[Skip][slot2];
         } or {
-          \* Read certified[Vote] via Certified
-          with (all = Certificates(said[Vote]);
-                arrived \in SUBSET (DOMAIN all);
-                blocks = [slot2 \in arrived |-> all[slot2]]) {
-            await slot \in DOMAIN blocks;
+          \* Read certified[Vote][slot] via Certified
+          with (signed = said[certified[Vote][slot2].kind];
+                arrived \in SUBSET {slot \in Slots : slot >= certified[Vote][slot2].first /\ IsCertified(signed[slot])};
+                blocks = [slot \in arrived |-> Certificate(signed[slot])]) {
+            await slot2 \in DOMAIN blocks;
             \* A node that has voted to skip the slot must not vote to finalize it.
-            if (skipped < slot) {
+            if (skipped < slot2) {
               \* Write said[Final][slot] via SignedLink
-              said[Final][slot] := self :> blocks[slot] @@ said[Final][slot];
+              said[Final][slot2] := self :> blocks[slot2] @@ said[Final][slot2];
             };
           };
-          tip := slot;
-          slot := slot + 1;
+          tip := slot2;
+          slot2 := slot2 + 1;
           \* Write late[self] via Patience
           late[self] := late[self] + 1;
         } or {
-          \* Read certified[Skip] via Certified
-          with (all = Certificates(said[Skip]); arrived \in SUBSET (DOMAIN all)) {
-            await slot \in DOMAIN [slot2 \in arrived |-> all[slot2]];
+          \* Read certified[Skip][slot] via Certified
+          with (signed = said[certified[Skip][slot2].kind];
+                arrived \in SUBSET {slot \in Slots :
+                                     slot >= certified[Skip][slot2].first /\ IsCertified(signed[slot])}) {
+            await slot2 \in DOMAIN [slot \in arrived |-> Certificate(signed[slot])];
           };
-          slot := slot + 1;
+          slot2 := slot2 + 1;
           \* Write late[self] via Patience
           late[self] := late[self] + 1;
         };
@@ -292,14 +302,17 @@ Path(blocks, start, slot) ==
   {
     read:
       while (TRUE) {
-        \* Read certified[Vote] via Certified
-        with (all = Certificates(said[Vote]);
-              arrived \in SUBSET (DOMAIN all);
-              blocks = [slot2 \in arrived |-> all[slot2]]) {
-          \* Read certified[Final] via Certified
-          with (all2 = Certificates(said[Final]);
-                arrived2 \in SUBSET (DOMAIN all2);
-                slot3 \in {slot2 \in DOMAIN [slot2 \in arrived2 |-> all2[slot2]] : slot2 > last};
+        \* Read certified[Vote][last + 1] via Certified
+        with (index = last + 1;
+              signed = said[certified[Vote][index].kind];
+              arrived \in SUBSET {slot \in Slots : slot >= certified[Vote][index].first /\ IsCertified(signed[slot])};
+              blocks = [slot \in arrived |-> Certificate(signed[slot])]) {
+          \* Read certified[Final][last + 1] via Certified
+          with (index2 = last + 1;
+                signed2 = said[certified[Final][index2].kind];
+                arrived2 \in SUBSET {slot \in Slots :
+                                      slot >= certified[Final][index2].first /\ IsCertified(signed2[slot])};
+                slot3 \in DOMAIN [slot \in arrived2 |-> Certificate(signed2[slot])];
                 path = Path(blocks, last, slot3)) {
             await Head(path) <= last;
             assert Head(path) = last;
@@ -321,8 +334,8 @@ Path(blocks, start, slot) ==
 
 \* Of any two final blocks, the later one extends the earlier one.
 NoFork ==
-  LET blocks == Certificates(said[Vote])
-      finals == DOMAIN Certificates(said[Final])
+  LET blocks == [slot \in {slot \in Slots : IsCertified(said[Vote][slot])} |-> Certificate(said[Vote][slot])]
+      finals == {slot \in Slots : IsCertified(said[Final][slot])}
   IN \A earlier, later \in finals : earlier < later => Head(Path(blocks, earlier, later)) = earlier
 
 \* The last slot's block eventually enters every reader's log. This needs an honest leader and no timeout in that slot.

@@ -27,7 +27,7 @@ mod model {
     const _: () = rt::assert_version("0.1.0");
 
     /// The hash that identifies this model. A node rejects peers whose hash differs.
-    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x10c1_e406_bc1c_7b7f);
+    pub const MODEL_HASH: rt::ModelHash = rt::model_hash(0x774d_c863_267e_d8ec);
 
     /// The kinds of messages about a slot. Only the slot's leader sends a proposal.
     ///
@@ -165,84 +165,45 @@ mod model {
                 let set1 = rt::range(0, rt::subtract(self.num_slots, 1)?)?;
                 let set2 = self.values.clone();
                 rt::enumerable(&[set1.len(), set2.len()])?;
-                let mut all_2 = Vec::new();
+                let mut all = Vec::new();
                 for item1 in set1.iter() {
                     for item2 in set2.iter() {
-                        all_2
-                            .push(Block {
-                                parent: *item1,
-                                value: item2.clone(),
-                            });
+                        all.push(Block {
+                            parent: *item1,
+                            value: item2.clone(),
+                        });
                     }
                 }
-                all_2.into_iter().collect::<rt::Set<Block>>()
+                all.into_iter().collect::<rt::Set<Block>>()
             })
         }
 
-        /// For each slot, the value that a quorum can have signed. There is at most one such value per slot.
+        /// TRUE if a quorum can have signed one value. `signed` has the signed values of one slot, by signer.
         ///
-        /// `Certificates`, simplex.tla:53
-        pub fn certificates(
+        /// `IsCertified(signed) == \E node \in DOMAIN signed : HasQuorum(signed, node)`, simplex.tla:53
+        pub fn is_certified(&self, signed: &rt::Function<i64, Block>) -> rt::Eval<bool> {
+            rt::exists(&rt::domain(signed), |node| self.has_quorum(signed, *node))
+        }
+
+        /// TRUE if `node` is honest and a quorum can have signed the same value as `node`. Liars are assumed to sign anything.
+        ///
+        /// `HasQuorum`, simplex.tla:48
+        pub fn has_quorum(
             &self,
-            signed: &rt::Function<i64, rt::Function<i64, Block>>,
-        ) -> rt::Eval<rt::Function<i64, Block>> {
-            rt::function(
-                &rt::filter(
-                    &rt::domain(signed),
-                    |slot| rt::exists(
-                        &rt::domain(signed.at(slot)?),
-                        |node| {
-                            let signed_2 = rt::lazy(|| -> rt::Eval<
-                                rt::Function<i64, Block>,
-                            > { Ok(signed.at(slot)?.clone()) });
-                            let node_2 = *node;
-                            Ok(
-                                !self.liars.contains(&node_2)
-                                    && rt::cardinality(
-                                        &rt::filter(
-                                            &rt::domain(rt::needed(&signed_2)?),
-                                            |other| Ok(
-                                                self.liars.contains(other)
-                                                    || *rt::needed(&signed_2)?.at(other)?
-                                                        == *rt::needed(&signed_2)?.at(&node_2)?,
-                                            ),
-                                        )?,
-                                    ) >= self.quorum()?,
-                            )
-                        },
-                    ),
-                )?,
-                |slot| -> rt::Eval<Block> {
-                    Ok(
-                        signed
-                            .at(slot)?
-                            .at(
-                                &rt::choose(
-                                    &rt::domain(signed.at(slot)?),
-                                    |node| {
-                                        let signed_2 = rt::lazy(|| -> rt::Eval<
-                                            rt::Function<i64, Block>,
-                                        > { Ok(signed.at(slot)?.clone()) });
-                                        let node_2 = *node;
-                                        Ok(
-                                            !self.liars.contains(&node_2)
-                                                && rt::cardinality(
-                                                    &rt::filter(
-                                                        &rt::domain(rt::needed(&signed_2)?),
-                                                        |other| Ok(
-                                                            self.liars.contains(other)
-                                                                || *rt::needed(&signed_2)?.at(other)?
-                                                                    == *rt::needed(&signed_2)?.at(&node_2)?,
-                                                        ),
-                                                    )?,
-                                                ) >= self.quorum()?,
-                                        )
-                                    },
-                                )?,
-                            )?
-                            .clone(),
-                    )
-                },
+            signed: &rt::Function<i64, Block>,
+            node: i64,
+        ) -> rt::Eval<bool> {
+            Ok(
+                !self.liars.contains(&node)
+                    && rt::cardinality(
+                        &rt::filter(
+                            &rt::domain(signed),
+                            |other| Ok(
+                                self.liars.contains(other)
+                                    || *signed.at(other)? == *signed.at(&node)?,
+                            ),
+                        )?,
+                    ) >= self.quorum()?,
             )
         }
 
@@ -260,12 +221,28 @@ mod model {
             rt::divide(rt::subtract(self.num_nodes, 1)?, 3)
         }
 
+        /// The value that a quorum can have signed. There is at most one.
+        ///
+        /// `Certificate(signed) == signed[CHOOSE node \in DOMAIN signed : HasQuorum(signed, node)]`, simplex.tla:56
+        pub fn certificate(&self, signed: &rt::Function<i64, Block>) -> rt::Eval<Block> {
+            Ok(
+                signed
+                    .at(
+                        &rt::choose(
+                            &rt::domain(signed),
+                            |node| self.has_quorum(signed, *node),
+                        )?,
+                    )?
+                    .clone(),
+            )
+        }
+
         /// `Leader(slot) == 1 + ((slot - 1) % NumNodes)`, simplex.tla:31
         pub fn leader(&self, slot: i64) -> rt::Eval<i64> {
             rt::add(1, rt::modulo(rt::subtract(slot, 1)?, self.num_nodes)?)
         }
 
-        /// `Path`, simplex.tla:66
+        /// `Path`, simplex.tla:67
         pub fn path(
             &self,
             blocks: &rt::Function<i64, Block>,
@@ -298,6 +275,17 @@ mod model {
     }
     rt::record!(Block { parent = "parent", value = "value" });
 
+    /// A record `[first, kind]`.
+    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[derive(rt::Serialize, rt::Deserialize)]
+    #[serde(crate = "rt::serde")]
+    pub struct CertifiedRecord {
+        #[serde(deserialize_with = "rt::field_of::<CertifiedRecord, _, _>")]
+        pub first: i64,
+        pub kind: rt::Str,
+    }
+    rt::record!(CertifiedRecord { first = "first", kind = "kind" });
+
     /// A record `[slot, value]`.
     #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     #[derive(rt::Serialize, rt::Deserialize)]
@@ -312,7 +300,7 @@ mod model {
     /// Authenticated links. A read yields the signed values that have arrived so far, by signer. Signatures cannot be
     /// forged. An honest node signs one value. A liar can show any value, and a different one to each node.
     ///
-    /// Mapping macro `SignedLink`, simplex.tla:76. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `SignedLink`, simplex.tla:77. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `SignedLink`",
         label = "the parameter is mapped via `SignedLink`",
@@ -320,10 +308,10 @@ mod model {
     )]
     pub trait SignedLink: rt::MappingMacro {}
 
-    /// The quorum certificates that have arrived so far, by slot. A node that has a certificate forwards it to all other
-    /// nodes.
+    /// The quorum certificates of one kind that have arrived so far, for the slots from `first` on. A node that has a
+    /// certificate forwards it to all others. `certified[kind][first]` holds only its indices, not the values.
     ///
-    /// Mapping macro `Certified`, simplex.tla:89. Implement this marker trait only for resources that behave like the macro.
+    /// Mapping macro `Certified`, simplex.tla:90. Implement this marker trait only for resources that behave like the macro.
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is not declared to implement the mapping macro `Certified`",
         label = "the parameter is mapped via `Certified`",
@@ -375,7 +363,7 @@ mod model {
             constants: ::std::sync::Arc<Constants>,
             state: State,
             said: rt::Resource<(rt::Str, i64), rt::Function<i64, Block>, Block>,
-            certified: rt::Resource<rt::Str, rt::Function<i64, Block>>,
+            certified: rt::Resource<(rt::Str, i64), rt::Function<i64, Block>>,
             late: rt::Resource<i64, bool>,
             wish: rt::Resource<(), rt::Str>,
         }
@@ -399,7 +387,7 @@ mod model {
                         rt::Function<i64, Block>,
                         Block,
                     > + SignedLink,
-                    impl rt::Bound<rt::Str, rt::Function<i64, Block>> + Certified,
+                    impl rt::Bound<(rt::Str, i64), rt::Function<i64, Block>> + Certified,
                     impl rt::Bound<i64, bool> + Patience,
                     impl rt::Bound<(), rt::Str> + Requests,
                 >,
@@ -437,7 +425,7 @@ mod model {
             //       with (heard = said[Proposal][slot]) {
             //         await Leader(slot) \in DOMAIN heard;
             //         with (block = heard[Leader(slot)]) {
-            //           await IsValid(block, slot, certified[Vote], certified[Skip]);
+            //           await IsValid(block, slot, certified[Vote][block.parent], certified[Skip][block.parent]);
             //           voted := slot;
             //           said[Vote][slot] := block;
             //         };
@@ -447,7 +435,7 @@ mod model {
             //       skipped := slot;
             //       said[Skip][slot] := NoBlock;
             //     } or {
-            //       with (blocks = certified[Vote]) {
+            //       with (blocks = certified[Vote][slot]) {
             //         await slot \in DOMAIN blocks;
             //         \* A node that has voted to skip the slot must not vote to finalize it.
             //         if (skipped < slot) {
@@ -458,7 +446,7 @@ mod model {
             //         late[self] := TRUE;
             //       };
             //     } or {
-            //       await slot \in DOMAIN certified[Skip];
+            //       await slot \in DOMAIN certified[Skip][slot];
             //       slot := slot + 1;
             //       late[self] := TRUE;
             //     };
@@ -503,17 +491,17 @@ mod model {
                             .get(&self.constants.leader(self.state.slot)?)
                             .is_some();
                         section.wait_for(condition)?;
-                        let block: rt::Eval<Block> = rt::deferred(|| Ok(
-                            heard.at(&self.constants.leader(self.state.slot)?)?.clone(),
-                        ));
+                        let block = heard
+                            .at(&self.constants.leader(self.state.slot)?)?
+                            .clone();
                         let certified = rt::read_for_later(|| {
-                            self.certified.read(section, &VOTE)
+                            self.certified.read(section, &(VOTE.clone(), block.parent))
                         })?;
                         let certified_2 = rt::read_for_later(|| {
-                            self.certified.read(section, &SKIP)
+                            self.certified.read(section, &(SKIP.clone(), block.parent))
                         })?;
                         let condition = {
-                            let block_2 = rt::needed(&block)?;
+                            let block_2 = &block;
                             let slot = self.state.slot;
                             let blocks = rt::lazy(|| -> rt::Eval<
                                 rt::Function<i64, Block>,
@@ -534,9 +522,12 @@ mod model {
                         };
                         section.wait_for(condition)?;
                         self.state.voted = self.state.slot;
-                        let value = block.clone()?;
                         self.said
-                            .write(section, &(VOTE.clone(), self.state.slot), value)?;
+                            .write(
+                                section,
+                                &(VOTE.clone(), self.state.slot),
+                                block.clone(),
+                            )?;
                     }
                     2 => {
                         let late = rt::read_for_later(|| {
@@ -554,7 +545,9 @@ mod model {
                             )?;
                     }
                     3 => {
-                        let blocks = self.certified.read(section, &VOTE)?;
+                        let blocks = self
+                            .certified
+                            .read(section, &(VOTE.clone(), self.state.slot))?;
                         section.wait_for(blocks.get(&self.state.slot).is_some())?;
                         if self.state.skipped < self.state.slot {
                             let value = blocks.at(&self.state.slot)?.clone();
@@ -566,7 +559,9 @@ mod model {
                         self.late.write(section, &self.id, true)?;
                     }
                     _ => {
-                        let certified = self.certified.read(section, &SKIP)?;
+                        let certified = self
+                            .certified
+                            .read(section, &(SKIP.clone(), self.state.slot))?;
                         section.wait_for(certified.get(&self.state.slot).is_some())?;
                         self.state.slot = rt::add(self.state.slot, 1)?;
                         self.late.write(section, &self.id, true)?;
@@ -587,7 +582,7 @@ mod model {
                 late: Late,
                 wish: Wish
             } where Said: rt::Bound<(rt::Str, i64,), rt::Function<i64, Block>, Block> + SignedLink,
-            CertifiedResource: rt::Bound<rt::Str, rt::Function<i64, Block>> + Certified,
+            CertifiedResource: rt::Bound<(rt::Str, i64,), rt::Function<i64, Block>> + Certified,
             Late: rt::Bound<i64, bool> + Patience,
             Wish: rt::Bound<(), rt::Str> + Requests
         );
@@ -621,7 +616,7 @@ mod model {
             id: i64,
             constants: ::std::sync::Arc<Constants>,
             state: State,
-            certified: rt::Resource<rt::Str, rt::Function<i64, Block>>,
+            certified: rt::Resource<(rt::Str, i64), rt::Function<i64, Block>>,
             log: rt::Resource<i64, rt::Seq<Entry>>,
         }
 
@@ -637,7 +632,7 @@ mod model {
                 id: i64,
                 constants: &::std::sync::Arc<Constants>,
                 parameters: ReaderParameters<
-                    impl rt::Bound<rt::Str, rt::Function<i64, Block>> + Certified,
+                    impl rt::Bound<(rt::Str, i64), rt::Function<i64, Block>> + Certified,
                     impl rt::Bound<i64, rt::Seq<Entry>> + Replies,
                 >,
             ) -> rt::Eval<Self> {
@@ -655,7 +650,7 @@ mod model {
 
             /// `read`, simplex.tla:165
             //   while (TRUE) {
-            //     with (blocks = certified[Vote]; slot \in {slot \in DOMAIN certified[Final] : slot > last}) {
+            //     with (blocks = certified[Vote][last + 1]; slot \in DOMAIN certified[Final][last + 1]) {
             //       with (path = Path(blocks, last, slot)) {
             //         await Head(path) <= last;
             //         assert Head(path) = last;
@@ -665,15 +660,13 @@ mod model {
             //     };
             //   };
             fn read(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                let blocks = self.certified.read(section, &VOTE)?;
-                let certified = self.certified.read(section, &FINAL)?;
-                let slot = section
-                    .pick(
-                        &rt::filter(
-                            &rt::domain(&certified),
-                            |slot| Ok(*slot > self.state.last),
-                        )?,
-                    )?;
+                let blocks = self
+                    .certified
+                    .read(section, &(VOTE.clone(), rt::add(self.state.last, 1)?))?;
+                let certified = self
+                    .certified
+                    .read(section, &(FINAL.clone(), rt::add(self.state.last, 1)?))?;
+                let slot = section.pick(&rt::domain(&certified))?;
                 let path = self.constants.path(&blocks, self.state.last, slot)?;
                 section.wait_for(rt::head(&path)? <= self.state.last)?;
                 section
@@ -700,7 +693,7 @@ mod model {
         rt::builder!(
             Reader(i64),
             ReaderParameters<CertifiedResource, Log> { certified: CertifiedResource, log: Log }
-                where CertifiedResource: rt::Bound<rt::Str, rt::Function<i64, Block>> + Certified,
+                where CertifiedResource: rt::Bound<(rt::Str, i64,), rt::Function<i64, Block>> + Certified,
             Log: rt::Bound<i64, rt::Seq<Entry>> + Replies
         );
     }
@@ -781,29 +774,54 @@ mod model {
             rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>
         );
 
-        /// An in-memory resource that runs the mapping macro `Certified` over the variable `said`.
-        pub struct CertifiedOverSaid {
+        /// An in-memory resource that runs the mapping macro `Certified` over the variable `certified`.
+        pub struct CertifiedOverCertified {
             variable: rt::Shared<
-                rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
+                rt::Function<rt::Str, rt::Function<i64, CertifiedRecord>>,
             >,
             constants: ::std::sync::Arc<Constants>,
+            global_said: rt::Shared<
+                rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
+            >,
         }
 
-        impl rt::MappingMacro for CertifiedOverSaid {
-            type Index = rt::Str;
+        impl rt::MappingMacro for CertifiedOverCertified {
+            type Index = (rt::Str, i64);
             type Read = rt::Function<i64, Block>;
             type Write = rt::Function<i64, Block>;
             fn read(
                 &mut self,
                 section: &mut rt::Section,
-                index: &rt::Str,
+                index: &(rt::Str, i64),
             ) -> rt::Step<rt::Function<i64, Block>> {
-                let variable = self.variable.view(section)?.at(index)?.clone();
-                let all = self.constants.certificates(&variable)?;
-                let arrived = section.pick(&rt::power_set(&rt::domain(&all))?)?;
+                let variable = self
+                    .variable
+                    .view(section)?
+                    .at(&index.0)?
+                    .at(&index.1)?
+                    .clone();
+                let said_read = self.global_said.view(section)?.clone();
+                let signed: rt::Eval<rt::Function<i64, rt::Function<i64, Block>>> = rt::deferred(||
+                Ok(said_read.at(&variable.kind)?.clone()));
+                let arrived = section
+                    .pick(
+                        &rt::power_set(
+                            &rt::filter(
+                                &self.constants.slots()?,
+                                |slot| Ok(
+                                    *slot >= variable.first
+                                        && self
+                                            .constants
+                                            .is_certified(rt::needed(&signed)?.at(slot)?)?,
+                                ),
+                            )?,
+                        )?,
+                    )?;
                 let result = rt::function(
                     &arrived,
-                    |slot| -> rt::Eval<Block> { Ok(all.at(slot)?.clone()) },
+                    |slot| -> rt::Eval<Block> {
+                        self.constants.certificate(rt::needed(&signed)?.at(slot)?)
+                    },
                 )?;
                 Ok(result)
             }
@@ -811,19 +829,42 @@ mod model {
             fn write(
                 &mut self,
                 section: &mut rt::Section,
-                index: &rt::Str,
+                index: &(rt::Str, i64),
                 value: rt::Function<i64, Block>,
             ) -> rt::Step<()> {
-                let mut variable = self.variable.view(section)?.at(index)?.clone();
+                let mut variable = self
+                    .variable
+                    .view(section)?
+                    .at(&index.0)?
+                    .at(&index.1)?
+                    .clone();
                 section.assert(false, "FALSE", "simplex.tla:98:14")?;
-                *self.variable.get_mut(section).at_mut(index)? = variable;
+                *self.variable.get_mut(section).at_mut(&index.0)?.at_mut(&index.1)? = variable;
                 Ok(())
             }
         }
-        rt::over_variable!(
-            CertifiedOverSaid: Certified,
-            rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>
-        );
+
+        impl CertifiedOverCertified {
+            /// Creates a resource that runs the mapping macro on the in-memory `variable`. The last parameters are
+            /// the global variables that the macro's arguments use, in the order of their declarations.
+            pub fn new(
+                variable: &rt::Shared<
+                    rt::Function<rt::Str, rt::Function<i64, CertifiedRecord>>,
+                >,
+                constants: &::std::sync::Arc<Constants>,
+                global_said: &rt::Shared<
+                    rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
+                >,
+            ) -> Self {
+                Self {
+                    variable: variable.clone(),
+                    constants: constants.clone(),
+                    global_said: global_said.clone(),
+                }
+            }
+        }
+
+        impl Certified for CertifiedOverCertified {}
 
         /// An in-memory resource that runs the mapping macro `Patience` over the variable `late`.
         pub struct PatienceOverLate {
@@ -891,7 +932,7 @@ mod model {
                 value: rt::Str,
             ) -> rt::Step<()> {
                 let mut variable = self.variable.view(section)?.clone();
-                section.assert(false, "Requests(Values)", "simplex.tla:195:22")?;
+                section.assert(false, "Requests(Values)", "simplex.tla:196:22")?;
                 *self.variable.get_mut(section) = variable;
                 Ok(())
             }
@@ -915,7 +956,7 @@ mod model {
             ) -> rt::Step<rt::Seq<Entry>> {
                 let variable = self.variable.view(section)?.at(index)?.clone();
                 let mut result = None;
-                section.assert(false, "Replies", "simplex.tla:199:24")?;
+                section.assert(false, "Replies", "simplex.tla:200:24")?;
                 result.ok_or(rt::Abort::Retry)
             }
 
@@ -943,11 +984,15 @@ mod model {
             pub said: rt::Shared<
                 rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
             >,
-            /// `late = [node \in Honest |-> 1]`, simplex.tla:181
+            /// `certified`, simplex.tla:181
+            pub certified: rt::Shared<
+                rt::Function<rt::Str, rt::Function<i64, CertifiedRecord>>,
+            >,
+            /// `late = [node \in Honest |-> 1]`, simplex.tla:182
             pub late: rt::Shared<rt::Function<i64, i64>>,
-            /// `wish = NumSlots`, simplex.tla:182
+            /// `wish = NumSlots`, simplex.tla:183
             pub wish: rt::Shared<i64>,
-            /// `log = [reader \in Readers |-> {}]`, simplex.tla:184
+            /// `log = [reader \in Readers |-> {}]`, simplex.tla:185
             pub log: rt::Shared<rt::Function<i64, rt::Set<rt::Seq<Entry>>>>,
         }
 
@@ -995,6 +1040,20 @@ mod model {
                         },
                     )?,
                 )?;
+                let certified = rt::function(
+                    &rt::Set::<
+                        rt::Str,
+                    >::from([VOTE.clone(), SKIP.clone(), FINAL.clone()]),
+                    |kind| -> rt::Eval<rt::Function<i64, CertifiedRecord>> {
+                        rt::function(
+                            &rt::range(0, rt::add(constants.num_slots, 1)?)?,
+                            |first| Ok(CertifiedRecord {
+                                kind: kind.clone(),
+                                first: *first,
+                            }),
+                        )
+                    },
+                )?;
                 let late = rt::function(&constants.honest()?, |node| Ok(1))?;
                 let wish = constants.num_slots;
                 let log = rt::function(
@@ -1003,6 +1062,7 @@ mod model {
                 )?;
                 Ok(Self {
                     said: rt::Shared::new(said),
+                    certified: rt::Shared::new(certified),
                     late: rt::Shared::new(late),
                     wish: rt::Shared::new(wish),
                     log: rt::Shared::new(log),
@@ -1019,7 +1079,11 @@ mod model {
                 for id in (&constants.honest()?).iter().cloned() {
                     let parameters = NodeParameters {
                         said: SignedLinkOverSaid::new(&self.said, constants),
-                        certified: CertifiedOverSaid::new(&self.said, constants),
+                        certified: CertifiedOverCertified::new(
+                            &self.certified,
+                            constants,
+                            &self.said,
+                        ),
                         late: PatienceOverLate::new(&self.late, constants),
                         wish: RequestsOverWish::new(&self.wish, constants),
                     };
@@ -1027,7 +1091,11 @@ mod model {
                 }
                 for id in (&constants.readers()?).iter().cloned() {
                     let parameters = ReaderParameters {
-                        certified: CertifiedOverSaid::new(&self.said, constants),
+                        certified: CertifiedOverCertified::new(
+                            &self.certified,
+                            constants,
+                            &self.said,
+                        ),
                         log: RepliesOverLog::new(&self.log, constants),
                     };
                     node.spawn_fair(Reader::new(id, constants, parameters)?);
@@ -1042,11 +1110,12 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct VariablesSnapshot {
             pub said: rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
+            pub certified: rt::Function<rt::Str, rt::Function<i64, CertifiedRecord>>,
             pub late: rt::Function<i64, i64>,
             pub wish: i64,
             pub log: rt::Function<i64, rt::Set<rt::Seq<Entry>>>,
         }
-        rt::variables!(Variables, VariablesSnapshot { said, late, wish, log });
+        rt::variables!(Variables, VariablesSnapshot { said, certified, late, wish, log });
     }
     pub use in_memory::*;
 
@@ -1082,7 +1151,7 @@ mod model {
         #[must_use]
         pub fn bind_certified<
             T: Certified<
-                    Index = rt::Str,
+                    Index = (rt::Str, i64),
                     Read = rt::Function<i64, Block>,
                     Write = rt::Function<i64, Block>,
                 >,
@@ -1155,7 +1224,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `member`, simplex.tla:186
+    /// A handle to a running process `member`, simplex.tla:187
     #[derive(Clone)]
     pub struct MemberHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(MemberHandle, "member", i64);
@@ -1167,7 +1236,7 @@ mod model {
         }
     }
 
-    /// A handle to a running process `user`, simplex.tla:197
+    /// A handle to a running process `user`, simplex.tla:198
     #[derive(Clone)]
     pub struct UserHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(UserHandle, "user", i64);
@@ -1240,13 +1309,19 @@ mod model {
                             )?,
                         certified: process
                             .parameter("certified")
-                            .over("said")
+                            .over("certified")
                             .at(&VOTE)
                             .at(&SKIP)
                             .custom(
                                 "Certified",
                                 if let Some(all) = &variables {
-                                    Some(CertifiedOverSaid::new(&all.said, constants))
+                                    Some(
+                                        CertifiedOverCertified::new(
+                                            &all.certified,
+                                            constants,
+                                            &all.said,
+                                        ),
+                                    )
                                 } else {
                                     None
                                 },
@@ -1274,13 +1349,19 @@ mod model {
                     let parameters = ReaderParameters {
                         certified: process
                             .parameter("certified")
-                            .over("said")
+                            .over("certified")
                             .at(&VOTE)
                             .at(&FINAL)
                             .custom(
                                 "Certified",
                                 if let Some(all) = &variables {
-                                    Some(CertifiedOverSaid::new(&all.said, constants))
+                                    Some(
+                                        CertifiedOverCertified::new(
+                                            &all.certified,
+                                            constants,
+                                            &all.said,
+                                        ),
+                                    )
                                 } else {
                                     None
                                 },

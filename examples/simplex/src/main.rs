@@ -30,27 +30,28 @@ mod model {
 /// The ID of the Byzantine node when all nodes run in one process.
 const LIAR: i64 = 4;
 
-/// The time limit for the whole run. It is generous to allow for a busy machine.
+/// The time limit for a run, plus two slot timeouts for each entry. It is generous to allow for a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, entries, keys, base_port } = Arguments::parse();
+    let Arguments { role, entries, slot_timeout, keys, base_port } = Arguments::parse();
+    let slot_timeout = Duration::from_millis(slot_timeout);
     let temporary = tempfile::tempdir()?;
     let own = role.map_or(1..=NODES, |(Role::Node { id } | Role::Liar { id })| id..=id);
     let keys = loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
     // Allow more slots than entries: the Byzantine node's slots may be skipped, and so may others on a busy machine.
     let cluster = node::cluster(4 * entries, base_port);
     match role {
-        None => run_all(&cluster, keys, entries as usize).await,
-        Some(Role::Node { id }) => run_node(cluster, keys, id).await,
+        None => run_all(&cluster, keys, entries as usize, slot_timeout).await,
+        Some(Role::Node { id }) => run_node(cluster, keys, id, slot_timeout).await,
         Some(Role::Liar { id }) => liar::run(cluster, keys, id).await,
     }
 }
 
 /// Runs the honest node `id` and prints its log entries as they become final.
-async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
-    let deployment = deployment(keys).serve_user(|reader| async move {
+async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64, slot_timeout: Duration) -> Result<()> {
+    let deployment = deployment(keys, slot_timeout).serve_user(|reader| async move {
         let log = reader.log()?;
         loop {
             for Entry { slot, value } in log.receive().await.iter() {
@@ -63,13 +64,19 @@ async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> R
 }
 
 /// Runs three honest nodes and the Byzantine node until every honest log has `entries` entries.
-async fn run_all(cluster: &Cluster<Constants>, keys: Keyring<i64>, entries: usize) -> Result<()> {
+async fn run_all(
+    cluster: &Cluster<Constants>,
+    keys: Keyring<i64>,
+    entries: usize,
+    slot_timeout: Duration,
+) -> Result<()> {
     let agree = async {
-        let mut running = loopback::liar::start_honest(&deployment(keys.clone()), cluster).await?;
+        let mut running = loopback::liar::start_honest(&deployment(keys.clone(), slot_timeout), cluster).await?;
         let (started, logs, readers) = (Instant::now(), Logs::default(), running.processes::<UserHandle>());
         let read = |index: usize| logs.read(&readers[index], entries);
         let read = running.watch(async { tokio::try_join!(read(0), read(1), read(2)) });
-        timeout(TIMEOUT, read).await.with_context(|| format!("timed out waiting for {entries} log entries"))??;
+        let limit = TIMEOUT + 2 * slot_timeout * entries as u32;
+        timeout(limit, read).await.with_context(|| format!("timed out waiting for {entries} log entries"))??;
         report(&cluster.constants, &logs.common(), started.elapsed())
     };
     tokio::select! {

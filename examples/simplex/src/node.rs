@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use mpcal_runtime::deploy::{BindContext, BoxError, Cluster, Keyring};
 use mpcal_runtime::resource::{Certificates, Signed, Timer};
-use mpcal_runtime::value::{Set, Str};
+use mpcal_runtime::value::{Function, Set, Str};
+use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use crate::model::{
     self, Block, Certified, Constants, Deployment, MemberHandle, Patience, SignedLink, FINAL, PROPOSAL, SKIP, VOTE,
@@ -20,31 +21,52 @@ pub type Topic = (Str, i64);
 /// message in an honest node's name.
 impl SignedLink for Signed<i64, Topic, Block> {}
 
+/// The name under which the binding of `said` passes its certificates to the bindings of `certified`.
+const CERTIFICATES: &str = "certificates";
+
+/// A view of a node's certificates. The index is a kind of message and the first slot of interest.
+#[derive(Clone)]
+struct CertificatesFrom(Certificates<Str, i64, Block>);
+
+impl MappingMacro for CertificatesFrom {
+    type Index = Topic;
+    type Read = Function<i64, Block>;
+    type Write = Function<i64, Block>;
+
+    fn read(&mut self, section: &mut Section, (kind, first): &Topic) -> StepResult<Self::Read> {
+        Ok(self.0.read(section, kind)?.between(first, &i64::MAX))
+    }
+
+    fn write(&mut self, section: &mut Section, (kind, _): &Topic, value: Self::Write) -> StepResult<()> {
+        self.0.write(section, kind, value)
+    }
+}
+
 /// A certificate holds the signatures of a quorum, so every node can verify it.
-impl Certified for Certificates<Str, i64, Block> {}
+impl Certified for CertificatesFrom {}
 
 impl Patience for Timer {}
-
-/// The time after which a node votes to skip a slot. It allows for three message delays on a busy machine.
-const SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Describes the nodes on 127.0.0.1, with a log of `slots` slots. Every node also runs a reader of the log.
 pub fn cluster(slots: i64, base_port: u16) -> Cluster<Constants> {
     loopback::liar::cluster(Constants::for_production(NODES, slots, Set::new(), NODES), base_port, NODES, 2 * NODES)
 }
 
-/// Returns the definition of an honest node.
-pub fn deployment(keys: Keyring<i64>) -> Deployment {
-    let open = move |process: &BindContext<Constants, i64>| {
-        let constants = process.constants();
+/// Returns the definition of an honest node, which votes to skip a slot after `slot_timeout`.
+pub fn deployment(keys: Keyring<i64>, slot_timeout: Duration) -> Deployment {
+    let open = move |member: &BindContext<Constants, i64>| {
+        let constants = member.constants();
         let topics = (1..=constants.num_slots).flat_map(|slot| [PROPOSAL, VOTE, SKIP, FINAL].map(|kind| (kind, slot)));
-        process.certified::<_, _, _, Block>(&keys, topics, constants.quorum()? as usize)
+        let (signed, certificates) = member.certified(&keys, topics, constants.quorum()? as usize)?;
+        member.node().shared(CERTIFICATES, || Ok(CertificatesFrom(certificates)))?;
+        Ok::<Signed<i64, Topic, Block>, BoxError>(signed)
     };
-    let open_again = open.clone();
     model::deployment()
-        .bind_said(move |member| Ok(open(member)?.0))
-        .bind_certified(move |process| Ok(open_again(process)?.1))
-        .bind_late(|_| Ok(Timer::new(SLOT_TIMEOUT).running()))
+        .bind_said(open)
+        .bind_certified(|process| {
+            process.node().shared::<CertificatesFrom>(CERTIFICATES, || Err("`said` must be bound first".into()))
+        })
+        .bind_late(move |_| Ok(Timer::new(slot_timeout).running()))
         .serve_member(submit)
 }
 

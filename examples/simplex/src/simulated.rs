@@ -22,7 +22,7 @@ fn honest_logs_never_diverge_under_faults() {
         let (cluster, keys) = (node::cluster(2000, 8000), loopback::keys::fixed(NODES));
         let logs = Arc::new(Logs::default());
         let shared = logs.clone();
-        let deployment = node::deployment(keys.clone()).serve_user(move |reader| {
+        let deployment = node::deployment(keys.clone(), Duration::from_millis(100)).serve_user(move |reader| {
             let logs = shared.clone();
             async move { Ok(logs.read(&reader, usize::MAX).await?) }
         });
