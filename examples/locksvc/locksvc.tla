@@ -22,6 +22,9 @@ Request == "request"
 Release == "release"
 Grant == "grant"
 
+\* The number of times that each client takes the lock. A configuration can override it.
+Rounds == 2
+
 (*
 --mpcal LockService {
   import BoundedLink;
@@ -75,7 +78,7 @@ Grant == "grant"
   fair process (server = Server) == instance LockServer(ref network[_])
     mapping network[_] via BoundedLink(2);
 
-  fair process (client \in Clients) == instance LockClient(ref network[_], ref holding[_], 2)
+  fair process (client \in Clients) == instance LockClient(ref network[_], ref holding[_], Rounds)
     mapping network[_] via BoundedLink(2);
 }
 
@@ -130,7 +133,7 @@ Grant == "grant"
   }
 
   fair process (client \in Clients)
-  variables rounds = 2; answer;
+  variables rounds = Rounds; answer;
   {
     acquire:
       while (rounds > 0) {

@@ -32,6 +32,11 @@ mod model {
     /// `Server == 0`, locksvc.tla:17
     pub const SERVER: i64 = 0;
 
+    /// The number of times that each client takes the lock. A configuration can override it.
+    ///
+    /// `Rounds == 2`, locksvc.tla:26
+    pub const ROUNDS: i64 = 2;
+
     /// The model's constants, with its operators as methods. A method fails wherever TLC reports an error.
     #[derive(Clone, Debug, PartialEq, Eq, rt::Serialize, rt::Deserialize)]
     #[serde(crate = "rt::serde")]
@@ -115,9 +120,9 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `serve`, locksvc.tla:32
+            /// `serve`, locksvc.tla:35
             Serve,
-            /// `handle`, locksvc.tla:36
+            /// `handle`, locksvc.tla:39
             Handle,
             Done,
         }
@@ -127,13 +132,13 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `message`, locksvc.tla:30
+            /// `message`, locksvc.tla:33
             pub message: rt::Slot<Message>,
-            /// `waiting = <<>>`, locksvc.tla:30
+            /// `waiting = <<>>`, locksvc.tla:33
             pub waiting: rt::Seq<i64>,
         }
 
-        /// Archetype `LockServer`, locksvc.tla:29
+        /// Archetype `LockServer`, locksvc.tla:32
         pub struct LockServer {
             id: i64,
             state: State,
@@ -165,7 +170,7 @@ mod model {
                 })
             }
 
-            /// `serve`, locksvc.tla:32
+            /// `serve`, locksvc.tla:35
             //   while (TRUE) {
             //     message := network[self];
             //
@@ -177,7 +182,7 @@ mod model {
                 Ok(Label::Handle)
             }
 
-            /// `handle`, locksvc.tla:36
+            /// `handle`, locksvc.tla:39
             //   if (message.kind = Request) {
             //     if (waiting = <<>>) {
             //       network[message.from] := [kind |-> Grant, from |-> self];
@@ -232,11 +237,11 @@ mod model {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Label {
-            /// `acquire`, locksvc.tla:54
+            /// `acquire`, locksvc.tla:57
             Acquire,
-            /// `granted`, locksvc.tla:58
+            /// `granted`, locksvc.tla:61
             Granted,
-            /// `work`, locksvc.tla:63
+            /// `work`, locksvc.tla:66
             Work,
             Done,
         }
@@ -246,11 +251,11 @@ mod model {
         #[serde(crate = "rt::serde")]
         pub struct State {
             pub label: Label,
-            /// `answer`, locksvc.tla:52
+            /// `answer`, locksvc.tla:55
             pub answer: rt::Slot<Message>,
         }
 
-        /// Archetype `LockClient`, locksvc.tla:51
+        /// Archetype `LockClient`, locksvc.tla:54
         pub struct LockClient {
             id: i64,
             state: State,
@@ -289,7 +294,7 @@ mod model {
                 })
             }
 
-            /// `acquire`, locksvc.tla:54
+            /// `acquire`, locksvc.tla:57
             //   while (rounds > 0) {
             //     network[Server] := [kind |-> Request, from |-> self];
             //
@@ -308,7 +313,7 @@ mod model {
                 }
             }
 
-            /// `granted`, locksvc.tla:58
+            /// `granted`, locksvc.tla:61
             //   answer := network[self];
             //   assert answer.kind = Grant;
             //   holding[self] := TRUE;
@@ -319,13 +324,13 @@ mod model {
                     .assert(
                         answer.kind == MessageKind::Grant,
                         "answer.kind = Grant",
-                        "locksvc.tla:60:18",
+                        "locksvc.tla:63:18",
                     )?;
                 self.holding.write(section, &self.id, true)?;
                 Ok(Label::Work)
             }
 
-            /// `work`, locksvc.tla:63
+            /// `work`, locksvc.tla:66
             //   holding[self] := FALSE;
             //   network[Server] := [kind |-> Release, from |-> self];
             //   rounds := rounds - 1;
@@ -443,13 +448,13 @@ mod model {
         /// The model's global variables, held in memory.
         #[derive(Clone)]
         pub struct Variables {
-            /// `network = [node \in Nodes |-> <<>>]`, locksvc.tla:71
+            /// `network = [node \in Nodes |-> <<>>]`, locksvc.tla:74
             pub network: rt::Shared<
                 rt::Function<i64, rt::Function<i64, rt::Seq<Message>>>,
             >,
-            /// `holding = [client \in Clients |-> FALSE]`, locksvc.tla:72
+            /// `holding = [client \in Clients |-> FALSE]`, locksvc.tla:75
             pub holding: rt::Shared<rt::Function<i64, bool>>,
-            /// `rounds` of `client`, locksvc.tla:78
+            /// `rounds` of `client`, locksvc.tla:81
             pub rounds: rt::OwnVariable<i64, i64>,
         }
 
@@ -468,7 +473,7 @@ mod model {
                 let holding = rt::function(&constants.clients()?, |client| Ok(false))?;
                 let rounds = rt::OwnVariable::new(
                     &constants.clients()?,
-                    |id: i64| Ok(2),
+                    |id: i64| Ok(ROUNDS),
                 )?;
                 Ok(Self {
                     network: rt::Shared::new(network),
@@ -584,12 +589,12 @@ mod model {
         }
     }
 
-    /// A handle to a running process `server`, locksvc.tla:75
+    /// A handle to a running process `server`, locksvc.tla:78
     #[derive(Clone)]
     pub struct ServerHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ServerHandle, "server", i64);
 
-    /// A handle to a running process `client`, locksvc.tla:78
+    /// A handle to a running process `client`, locksvc.tla:81
     #[derive(Clone)]
     pub struct ClientHandle(rt::deploy::Process<Constants, i64>);
     rt::wiring::handle!(ClientHandle, "client", i64);
@@ -621,7 +626,10 @@ mod model {
                 });
             }
             let holding = rt::function(&constants.clients()?, |client| Ok(false))?;
-            let rounds = rt::OwnVariable::new(&constants.clients()?, |id: i64| Ok(2))?;
+            let rounds = rt::OwnVariable::new(
+                &constants.clients()?,
+                |id: i64| Ok(ROUNDS),
+            )?;
             Ok(Self {
                 holding: rt::Shared::new(holding),
                 rounds,

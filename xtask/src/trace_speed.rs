@@ -59,19 +59,19 @@ const RUNS: &[Run] = &[
     example("dqueue", 5_000, ["--consumers 3 --items #", "NumConsumers = 3 NumItems = #", ""]),
     example("echo", 1, ["", "NumCallers = 3 Rounds = 1000", ""]),
     example("loadbalancer", 500, ["--fetches #", "NumServers = 3 NumClients = 4 Tries = 100 Parts = {a, b} A = a B = b Wishes = * Faults = *", "--open wishes --open files"]),
-    example("locksvc", 200, ["--quiet --work 0 --clients # --rounds 2", "NumClients = #", ""]),
+    example("locksvc", 2, ["--quiet --work 0 --clients 200 --rounds #", "NumClients = 200 Rounds = #", ""]),
     example("modular/consensus", 50, ["--clients 2 --rounds #", "NumServers = 3 Terms = 0 Places = 1 Commands = {} Heartbeats = TRUE Crashes = *", "--open agreement --without Replica"]),
     example("modular/store", 50, ["--clients 2 --rounds #", "NumReplicas = 3 NumClients = 6 Rounds = # Places = 1 Commands = {} Crashes = *", "--open agreement --open clients --without Server"]),
     // The merges of this example's own resource are not recorded, and the search cannot guess so many.
-    example("nested", 300, ["--visits #", "NumDesks = 3 Names = {} Visits = *", "--open visits --open signatures --without Replica"]),
-    example("nested/growset", 300, ["--visits #", "NumReplicas = 3 Elements = {} Additions = *", "--open requests --without Desk"]),
+    example("nested", 300, ["--names 100 --visits #", "NumDesks = 3 Names = {} Visits = *", "--open visits --open signatures --without Replica"]),
+    example("nested/growset", 300, ["--names 100 --visits #", "NumReplicas = 3 Elements = {} Additions = *", "--open requests --without Desk"]),
     example("pbkv", 2_000, ["--clients 2 --commands # --kills 2", "NumClients = 2 Together = 256 Keys = {} Commands = * Doubts = * Delays = *", "--open users"]),
     example("proxy", 1_000, ["--backends 3 --clients 2 --rounds #", "NumBackends = 3 NumClients = 2 Rounds = #", ""]),
     example("raftkv", 200, ["--clients 2 --writes # --step-log LOGS", "", "--open requests --open replies --open origins --open changes --open marks"]),
     example("replicatedkv", 1_000, ["--users 2 --commands #", "NumReplicas = 3 Commands = *", "--open wishes"]),
     example("shcounter", 300, ["--counts #", "NumNodes = 3 Counts = *", "--open wishes"]),
     example("shopcart", 4_000, ["--changes #", "NumNodes = 3 Items = {} Changes = * Crashes = *", "--open wishes"]),
-    example("simplex", 20, ["--entries #", "NumNodes = 4 NumSlots = SLOTS NumReaders = 4 Hasty = {EACH} Silent = {} Liars = {4} Values = {ENTRIES \"lies\", \"forged\", \"\"}", "--open wish"]),
+    example("simplex", 1_000, ["--slot-timeout 5 --entries #", "NumNodes = 4 NumSlots = SLOTS NumReaders = 4 Hasty = {EACH} Silent = {} Liars = {4} Values = {ENTRIES \"lies\", \"forged\", \"\"}", "--open wish"]),
     example("transfers", 1_500, ["--payments # --kills 3", "NumBranches = 3 Opening = 100 Amounts = {1, 2, 3} Payments = * Crashes = *", ""]),
 ];
 

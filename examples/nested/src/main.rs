@@ -38,9 +38,13 @@ struct Arguments {
     #[arg(value_parser = value_parser!(i64).range(1..=DESKS))]
     desk: Option<i64>,
 
-    /// Number of visits; there are a third as many distinct names
+    /// Number of visits
     #[arg(long, value_name = "N", default_value_t = 600, value_parser = value_parser!(u32).range(1..=1_000_000))]
     visits: u32,
+
+    /// Number of distinct names; by default a third of the visits
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000_000))]
+    names: Option<u64>,
 
     /// Directory for the desks' signatures; by default a temporary directory
     #[arg(long, value_name = "DIRECTORY")]
@@ -53,7 +57,7 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { desk, visits, data, base_port } = Arguments::parse();
+    let Arguments { desk, visits, names, data, base_port } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
     let (deployment, cluster) = describe(base_port)?;
@@ -61,7 +65,8 @@ async fn main() -> Result<()> {
     if let Some(id) = desk {
         return nodes.run_during(serve_stdin(nodes.process(id)?)).await.map(drop);
     }
-    let (started, visitors) = (Instant::now(), Visitors::new(visits as usize, 3));
+    let names = names.unwrap_or(u64::from(visits) / 3 + 1);
+    let (started, visitors) = (Instant::now(), Visitors::new(visits as usize, names, 3));
     let visit = |id| nodes.process(id).map(|desk| visitors.visit(desk, Duration::ZERO));
     let (first, second, third) = (visit(1)?, visit(2)?, visit(3)?);
     nodes.watch(async { tokio::try_join!(first, second, third) }).await?;

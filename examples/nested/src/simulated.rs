@@ -16,7 +16,7 @@ use crate::visitors::Visitors;
 fn each_name_is_counted_once_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
         let (deployment, cluster) = describe(8000).expect("the constants are valid");
-        let visitors = Arc::new(Visitors::new(80, 3));
+        let visitors = Arc::new(Visitors::new(80, 27, 3));
         let shared = visitors.clone();
         let deployment = deployment.serve_desk(move |desk| {
             let visitors = shared.clone();

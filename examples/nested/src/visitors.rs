@@ -32,9 +32,9 @@ struct History {
 }
 
 impl Visitors {
-    /// Creates a workload of `visits` visits to `desks` desks.
-    pub fn new(visits: usize, desks: usize) -> Self {
-        Self { visits, names: visits as u64 / 3 + 1, desks, history: Mutex::default() }
+    /// Creates a workload of `visits` visits to `desks` desks, by visitors with `names` distinct names.
+    pub fn new(visits: usize, names: u64, desks: usize) -> Self {
+        Self { visits, names, desks, history: Mutex::default() }
     }
 
     /// Returns the final number of signatures once all visits have finished and every desk reports that number. Returns
