@@ -17,7 +17,7 @@ pub struct Arguments {
     #[command(subcommand)]
     pub role: Option<Role>,
 
-    /// Number of log entries that every honest node waits for; each takes about 15 KB of memory
+    /// Number of log entries that every honest node waits for; each takes about 26 KB of memory
     #[arg(long, global = true, value_name = "N", default_value_t = 100, allow_negative_numbers = true)]
     #[arg(value_parser = value_parser!(i64).range(1..=100_000))]
     pub entries: i64,
