@@ -3,6 +3,7 @@
 //! * `resolved`: the syntax tree after name resolution, in which every name is an id.
 //! * `normal`: the normal form, in which each body is a list of critical sections.
 //! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
+//! * `storage`: the node on which each variable lives, and what a crash loses.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
@@ -19,6 +20,7 @@ pub(crate) mod opaque;
 pub(crate) mod origins;
 pub(crate) mod regions;
 pub(crate) mod resolved;
+pub(crate) mod storage;
 pub(crate) mod translated;
 pub(crate) mod trees;
 pub(crate) mod types;

@@ -10,7 +10,6 @@
 mod api;
 mod initial;
 pub(super) mod summary;
-mod uses;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -18,7 +17,6 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 
 pub(super) use self::initial::domains;
-use self::uses::Access;
 use super::code::{Code, GlobalAccess, Scope, ValueCategory};
 use super::constants::{ConstantField, ProductionMethods};
 use super::expression::{rust, Rust, TemplatePart};
@@ -27,6 +25,8 @@ use super::names::{ident, pascal, snake};
 use super::Emitter;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId};
+use crate::ir::storage::uses::{self, Access};
+use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::types::Type;
 use crate::middle::infer::{MappingUse, RefType};
 
@@ -39,14 +39,11 @@ pub(super) fn is_implied(model: &Model) -> bool {
 
 /// Returns the delivery of a link, or `None` if `standard` is not a link.
 fn delivery(standard: Standard) -> Option<TokenStream> {
-    match standard {
-        Standard::ReliableLink | Standard::BoundedLink => Some(quote!(rt::wiring::Delivery::Reliable)),
-        Standard::LossyLink | Standard::ReorderingLink => Some(quote!(rt::wiring::Delivery::Relaxed)),
-        Standard::DurableLink => Some(quote!(rt::wiring::Delivery::Durable)),
-        Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
-        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
-        Standard::Requests | Standard::Replies | Standard::Call => None,
-    }
+    Some(match Delivery::of(standard)? {
+        Delivery::Reliable => quote!(rt::wiring::Delivery::Reliable),
+        Delivery::Relaxed => quote!(rt::wiring::Delivery::Relaxed),
+        Delivery::Durable => quote!(rt::wiring::Delivery::Durable),
+    })
 }
 
 /// A process declaration that instantiates an archetype.
@@ -54,6 +51,7 @@ struct Instance<'m> {
     /// The position of the declaration in the model.
     position: usize,
     process: &'m Process,
+    storage: ProcessStorage<'m>,
     id_type: &'m Type,
     /// The scope of the process's arguments and fixed indices.
     scope: Scope,
@@ -199,8 +197,9 @@ impl Emitter<'_> {
                 values.push(ValueParameter { parameter, method, local, default });
             }
         }
+        let storage = ProcessStorage::new(self.model, self.normal, process);
         let mut fixed = Vec::new();
-        for variable in uses::fixed_variables(self.model, self.normal, process.archetype) {
+        for &variable in &storage.fixed {
             if values.iter().any(|value| value.parameter == variable) {
                 fixed.push(variable);
                 continue;
@@ -214,7 +213,8 @@ impl Emitter<'_> {
             }
         }
         let slot = |((parameter, argument), mapping): ((&VariableId, &'m Argument), &Option<MappingMacroId>)| {
-            let global = if let Argument::Ref(global, ..) = argument { Some(*global) } else { None };
+            let stored = storage.parameter(*parameter)?;
+            let global = stored.global;
             let mut slot = Slot {
                 parameter: *parameter,
                 argument,
@@ -223,32 +223,30 @@ impl Emitter<'_> {
                 standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
                 types: self.types.refs.get(parameter)?,
                 usage: self.find_mapping_use(*mapping, global.unwrap_or(*parameter), *parameter, global.is_some())?,
-                accesses: uses::accesses(self.model, self.normal, process.archetype, *parameter),
+                accesses: stored.accesses.clone(),
                 keys: None,
                 binding: String::new(),
             };
-            slot.keys = self.keys(&slot, &fixed, &scope);
+            slot.keys = self.keys(&slot, stored, &fixed, &scope);
             Some(slot)
         };
         let slots = parameters.iter().zip(&process.arguments).zip(&process.mappings).filter_map(slot).collect();
         let handle = ident(&types.take(&format!("{}Handle", pascal(&process.name)), ""));
         let serve = methods.take(&format!("serve_{}", snake(&process.name)), "_instance");
-        Instance { position, process, id_type, scope, slots, values, handle, serve }
+        Instance { position, process, storage, id_type, scope, slots, values, handle, serve }
     }
 
     /// Generates a call for each distinct entry that a process uses. Returns `None` unless all indices are fixed.
-    ///
-    /// A standard resource is identified by all its indices, and an entry of a variable by the first. Of a link, only
-    /// the inboxes that the process reads matter.
-    fn keys(&self, slot: &Slot<'_>, fixed: &[VariableId], scope: &Scope) -> Option<Vec<TokenStream>> {
-        let types = &slot.types.indices[..];
-        let types = if slot.standard.is_some() && !types.is_empty() { types } else { types.get(..1)? };
+    fn keys(
+        &self,
+        slot: &Slot<'_>,
+        stored: &ParameterStorage<'_>,
+        fixed: &[VariableId],
+        scope: &Scope,
+    ) -> Option<Vec<TokenStream>> {
         let (mut keys, mut seen) = (Vec::new(), HashSet::new());
-        for access in slot.accesses.iter().filter(|access| !access.is_write || slot.delivery().is_none()) {
-            let indices: Vec<_> = access.indices.iter().zip(types).collect();
-            if indices.len() != types.len() || !indices.iter().all(|(index, _)| uses::is_fixed(index, fixed)) {
-                return None;
-            }
+        for key in stored.keys(fixed)? {
+            let indices: Vec<_> = key.iter().zip(&slot.types.indices).collect();
             let parts: Vec<_> = indices.iter().map(|(index, t)| self.owned(index, t, scope)).collect();
             let (owned, borrowed) = match &indices[..] {
                 [(index, t)] => (parts[0].clone(), self.by_ref(index, t, scope)),
@@ -359,11 +357,11 @@ impl Emitter<'_> {
                 quote!(#archetype::new(#own_id, constants, parameters)?),
             ),
         };
-        let durable = declared.locals.iter().map(|local| self.model.variable(*local)).filter(|local| local.is_durable);
+        let durable = instance.storage.durable_locals.iter().map(|local| self.model.variable(*local));
         let durable = durable.map(|local| (&*local.name, self.name(&local.name)));
         let durable: Vec<_> =
             durable.map(|(text, field)| quote!(.local(&mut process, #text, |state| &mut state.#field)?)).collect();
-        let spawn = match (declared.is_durable, durable.is_empty()) {
+        let spawn = match (instance.storage.is_durable, durable.is_empty()) {
             (true, _) => quote!(process.spawn_durable(#new)?;),
             (false, true) => quote!(process.spawn(#new);),
             (false, false) => quote! {
@@ -402,14 +400,14 @@ impl Emitter<'_> {
 
     /// Generates the method call that chooses the default resource of a parameter.
     fn default_resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
-        let (process, initial) = (instance.process, self.initial_variable(instance, slot));
+        let initial = self.initial_variable(instance, slot);
         let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
             if let Some(mapping) = slot.mapping {
                 let (mapping, in_memory) = (&*self.model.mapping_macros[mapping.index()].name, in_memory());
                 return quote!(custom(#mapping, #in_memory));
             }
-            let is_durable = slot.global.is_some_and(|global| self.model.variable(global).is_durable);
+            let is_durable = instance.storage.parameter(slot.parameter).is_some_and(|p| p.backing == Backing::Log);
             let (entry, arity) =
                 (self.rust_type(&slot.usage.stored), Literal::usize_unsuffixed(slot.types.indices.len()));
             if let Some(paths) = self.entry_paths(slot) {
@@ -449,16 +447,7 @@ impl Emitter<'_> {
                 quote!(replies_to::<#request>(#name, #binding))
             }
             (Standard::Call, _) => {
-                // Any durable state may tell the process after a crash that it still has a result to read.
-                let archetype = &self.model.archetypes[process.archetype.index()];
-                let plain = instance.slots.iter().filter(|other| other.mapping.is_none());
-                let mut variables = archetype.locals.iter().copied().chain(plain.filter_map(|other| other.global));
-                // So may a consumed durable message. The model also keeps a call across `restart()`.
-                let survives =
-                    |other: &Slot<'_>| matches!(other.standard, Some(Standard::DurableLink | Standard::Crash));
-                let is_durable = archetype.is_durable
-                    || variables.any(|id| self.model.variable(id).is_durable)
-                    || instance.slots.iter().any(survives);
+                let is_durable = instance.storage.recovers();
                 let in_memory = in_memory();
                 quote!(call(#is_durable, #in_memory))
             }

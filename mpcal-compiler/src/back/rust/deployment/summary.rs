@@ -1,8 +1,8 @@
 //! A summary of how an archetype uses a parameter, for comparing two versions of a model.
 
-use super::uses::{accesses, fixed_variables, is_fixed};
 use crate::ir::normal::Normal;
 use crate::ir::resolved::{ArchetypeId, Model, VariableId};
+use crate::ir::storage::uses::{accesses, fixed_variables, is_fixed};
 
 /// The ways in which an archetype accesses one `ref` parameter.
 pub(crate) struct ParameterUse {

@@ -9,14 +9,15 @@ use crate::ir::normal::{Body, End, Normal, Step};
 use crate::ir::resolved::{ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind};
 
 /// A read or write through a `ref` parameter.
-pub(super) struct Access<'m> {
-    pub(super) is_write: bool,
+#[derive(Clone)]
+pub(crate) struct Access<'m> {
+    pub(crate) is_write: bool,
     /// The indices. A name that `with (x = e)` binds is replaced by `e`.
-    pub(super) indices: Vec<&'m Expr>,
+    pub(crate) indices: Vec<&'m Expr>,
 }
 
 /// Returns the accesses of `archetype` through its `parameter`.
-pub(super) fn accesses<'m>(
+pub(crate) fn accesses<'m>(
     model: &'m Model,
     normal: &'m Normal,
     archetype: ArchetypeId,
@@ -56,7 +57,7 @@ pub(super) fn accesses<'m>(
 
 /// Returns the value parameters and local variables of `archetype` that keep their initial values, in declaration
 /// order. The initial value of such a local is [fixed](is_fixed), given the variables before it.
-pub(super) fn fixed_variables(model: &Model, normal: &Normal, archetype: ArchetypeId) -> Vec<VariableId> {
+pub(crate) fn fixed_variables(model: &Model, normal: &Normal, archetype: ArchetypeId) -> Vec<VariableId> {
     let declared = &model.archetypes[archetype.index()];
     let changed = changed_variables(model, &normal.archetypes[archetype.index()]);
     let mut fixed = Vec::new();
@@ -94,7 +95,7 @@ fn changed_variables(model: &Model, body: &Body) -> HashSet<VariableId> {
 }
 
 /// Returns `true` if `e` depends only on constants, `self` and the `fixed` variables.
-pub(super) fn is_fixed(e: &Expr, fixed: &[VariableId]) -> bool {
+pub(crate) fn is_fixed(e: &Expr, fixed: &[VariableId]) -> bool {
     !e.any(&mut |e| match &e.kind {
         ExprKind::Variable(variable) => !fixed.contains(variable),
         ExprKind::Bound(_) | ExprKind::CallBound(..) | ExprKind::Read(..) => true,

@@ -1,0 +1,150 @@
+//! The storage of a deployed model: where each variable lives, which processes share a node, and what a crash loses.
+//!
+//! In: the normal form. Out: a [`ProcessStorage`] for each archetype instance. The generated node, the crash action of
+//! the translations and the crash warnings all read this description. Plain processes model the environment, so they
+//! have no node and never crash.
+
+pub(crate) mod uses;
+
+use self::uses::Access;
+use super::normal::Normal;
+use super::resolved::{Argument, Expr, Model, Process, Standard, VariableId, VariableKind};
+
+/// The guarantee that a link's mailboxes give across a crash.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    /// The sender keeps each message in memory until the receiver has read it.
+    Reliable,
+    /// Neither end keeps a message.
+    Relaxed,
+    /// Both ends log each message.
+    Durable,
+}
+
+impl Delivery {
+    /// Returns the delivery of a link, or `None` if `standard` is not a link.
+    pub(crate) fn of(standard: Standard) -> Option<Self> {
+        match standard {
+            Standard::ReliableLink | Standard::BoundedLink => Some(Self::Reliable),
+            Standard::LossyLink | Standard::ReorderingLink => Some(Self::Relaxed),
+            Standard::DurableLink => Some(Self::Durable),
+            Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
+            Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
+            Standard::Requests | Standard::Replies | Standard::Call => None,
+        }
+    }
+}
+
+/// The storage of the processes of one declaration.
+pub(crate) struct ProcessStorage<'m> {
+    pub(crate) process: &'m Process,
+    /// `true` if the label, the call stack, the value parameters and all local variables survive a crash.
+    pub(crate) is_durable: bool,
+    /// The local variables that survive a crash even if the process is not durable.
+    pub(crate) durable_locals: Vec<VariableId>,
+    /// The value parameters and local variables that keep their initial values.
+    pub(crate) fixed: Vec<VariableId>,
+    pub(crate) parameters: Vec<ParameterStorage<'m>>,
+}
+
+/// The storage behind one `ref` parameter.
+pub(crate) struct ParameterStorage<'m> {
+    pub(crate) parameter: VariableId,
+    /// The global variable that the process passes, or `None` if it passes an expression.
+    pub(crate) global: Option<VariableId>,
+    /// The number of `[_]` of the parameter.
+    pub(crate) index_count: usize,
+    pub(crate) backing: Backing,
+    pub(crate) accesses: Vec<Access<'m>>,
+}
+
+/// The kind of resource that holds a parameter's state.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Backing {
+    /// A plain variable in the node's memory, which a crash resets.
+    Memory,
+    /// A plain variable in the node's write-ahead log.
+    Log,
+    /// The resource of a standard mapping macro.
+    Standard(Standard),
+    /// A resource that the program binds. Only its mapping macro says how it behaves.
+    Custom,
+}
+
+impl<'m> ProcessStorage<'m> {
+    pub(crate) fn new(model: &'m Model, normal: &'m Normal, process: &'m Process) -> Self {
+        let archetype = &model.archetypes[process.archetype.index()];
+        let is_durable = |id: VariableId| model.variable(id).is_durable;
+
+        let mut parameters = Vec::new();
+        for ((&parameter, argument), mapping) in
+            archetype.parameters.iter().zip(&process.arguments).zip(&process.mappings)
+        {
+            let VariableKind::Ref(index_count) = model.variable(parameter).kind else { continue };
+            let global = match argument {
+                Argument::Ref(global, ..) => Some(*global),
+                Argument::Value(_) => None,
+            };
+            let backing = match mapping {
+                Some(id) => model.mapping_macros[id.index()].standard.map_or(Backing::Custom, Backing::Standard),
+                None if global.is_some_and(is_durable) => Backing::Log,
+                None => Backing::Memory,
+            };
+
+            let accesses = uses::accesses(model, normal, process.archetype, parameter);
+            parameters.push(ParameterStorage { parameter, global, index_count, backing, accesses });
+        }
+
+        Self {
+            process,
+            is_durable: archetype.is_durable,
+            durable_locals: archetype.locals.iter().copied().filter(|local| is_durable(*local)).collect(),
+            fixed: uses::fixed_variables(model, normal, process.archetype),
+            parameters,
+        }
+    }
+
+    /// Returns the storage behind `parameter`, or `None` if that is not a `ref` parameter of the process.
+    pub(crate) fn parameter(&self, parameter: VariableId) -> Option<&ParameterStorage<'m>> {
+        self.parameters.iter().find(|known| known.parameter == parameter)
+    }
+
+    /// Returns `true` if the process is written to recover from a crash: it has durable state, a durable link or a
+    /// `Crash`.
+    ///
+    /// Such a process logs its calls, because its state may say after a crash that it still has a result to read.
+    pub(crate) fn recovers(&self) -> bool {
+        let implies_recovery = |parameter: &ParameterStorage<'_>| {
+            matches!(parameter.backing, Backing::Log | Backing::Standard(Standard::DurableLink | Standard::Crash))
+        };
+        self.is_durable || !self.durable_locals.is_empty() || self.parameters.iter().any(implies_recovery)
+    }
+}
+
+impl<'m> ParameterStorage<'m> {
+    /// Returns the delivery of the parameter's link, or `None` if the parameter is not a link.
+    pub(crate) fn delivery(&self) -> Option<Delivery> {
+        match self.backing {
+            Backing::Standard(standard) => Delivery::of(standard),
+            Backing::Memory | Backing::Log | Backing::Custom => None,
+        }
+    }
+
+    /// Returns the indices of each entry that lives on the process's node. Returns `None` if the parameter has no
+    /// index, or if an index depends on more than constants, `self` and the `fixed` variables.
+    ///
+    /// A standard resource is identified by all its indices, and an entry of a variable by the first. Of a link, only
+    /// the inboxes that the process reads are on its node.
+    pub(crate) fn keys(&self, fixed: &[VariableId]) -> Option<Vec<&[&'m Expr]>> {
+        if self.index_count == 0 {
+            return None;
+        }
+        let length = if matches!(self.backing, Backing::Standard(_)) { self.index_count } else { 1 };
+
+        let local = self.accesses.iter().filter(|access| !access.is_write || self.delivery().is_none());
+        local
+            .map(|access| access.indices.get(..length))
+            .map(|key| key.filter(|key| key.iter().all(|index| uses::is_fixed(index, fixed))))
+            .collect()
+    }
+}
