@@ -226,7 +226,7 @@ pub fn validate_run(
     if let Some(unknown) = open.iter().find(|name| !model.program().globals().any(|global| global == **name)) {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
-    let extended = model.with_opaque_values(|| recording.opaque_values())?;
+    let extended = model.for_recording(|| recording.opaque_values())?;
     let model = extended.as_ref().unwrap_or(model);
     let open = model.program().globals().map(|global| open.iter().any(|name| name == global)).collect();
     let problem = Problem::new(model, recording, open)?;

@@ -15,6 +15,7 @@
 //!    field whose resource must implement the marker trait `Inbox`, and `back::rust::steps` emits calls such as
 //!    `self.network.read(section, &self.id)?`.
 
+mod environment;
 #[cfg(feature = "interpret")]
 pub(crate) mod spec;
 mod translation;
@@ -114,6 +115,7 @@ pub struct Compilation {
     names: OnceLock<Names>,
     resolved: OnceLock<QueryResult<ResolvedModel>>,
     normal: OnceLock<QueryResult<Trees>>,
+    environment: environment::EnvironmentQueries,
     specialized: OnceLock<QueryResult<Trees>>,
     typed: OnceLock<QueryResult<TypedModel>>,
     declared_types: OnceLock<HashMap<Span, DeclaredType>>,
@@ -198,6 +200,7 @@ impl Compilation {
             names: OnceLock::new(),
             resolved: OnceLock::new(),
             normal: OnceLock::new(),
+            environment: Default::default(),
             specialized: OnceLock::new(),
             typed: OnceLock::new(),
             declared_types: OnceLock::new(),
@@ -301,6 +304,7 @@ impl Compilation {
             let mut model = resolved.model.clone();
             let normal = crate::middle::normalize::normalize(&mut model, out);
             crate::front::check::warn_old_values(&model, &normal, out);
+            crate::middle::environment::warn_answers_in_one_step(&self.sources, &model, &normal, out);
             Some(Trees { model, normal })
         };
         self.memoize(&self.normal, find).ok()

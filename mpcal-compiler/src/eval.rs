@@ -18,6 +18,7 @@ mod context;
 mod coverage;
 mod direct;
 mod effects;
+mod environment;
 mod explanation;
 mod fault;
 mod generated;

@@ -4,6 +4,7 @@
 //! * `normal`: the normal form, in which each body is a list of critical sections.
 //! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
+//! * `environment`: the choices that mapping macros leave to the environment.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
@@ -14,6 +15,7 @@
 //! Names are interned and nodes refer to each other by index, so every tree can be sent to another thread.
 
 pub(crate) mod alpha_rename;
+pub(crate) mod environment;
 pub(crate) mod layout;
 pub(crate) mod normal;
 pub(crate) mod opaque;

@@ -9,10 +9,12 @@
 //! 5. `infer` assigns a type to every expression.
 //! 6. `fingerprint` computes `MODEL_HASH`.
 //!
+//! `environment` adds the environment's steps for the checker and the translations.
 //! `recorded` is a separate pass over the normal form that prepares a model for trace validation with TLC.
 
 pub(crate) mod annotations;
 pub(crate) mod assertions;
+pub(crate) mod environment;
 pub(crate) mod fingerprint;
 pub(crate) mod infer;
 pub(crate) mod monomorphize;

@@ -72,7 +72,9 @@ impl Walk {
             Ok(system) => system,
             Err(message) => return fail(message),
         };
-        let (mut walk, program) = match start(&system).and_then(|walk| Ok((walk, Program::of(compilation)?))) {
+        let (mut walk, program) = match start(&system)
+            .and_then(|walk| Ok((walk, Program::of(compilation)?.with_environment(compilation)?)))
+        {
             Ok(started) => started,
             Err(message) => return fail(message),
         };

@@ -28,7 +28,7 @@ use crate::store::visited::{VisitedEntry, VisitedSet};
 /// Raise the format number when the file format changes. Also raise it whenever an unchanged model gets different
 /// states or verdicts, for example after a fix to an operator or to the parsing of configurations. A checkpoint
 /// identifies its model by the source text alone, so it cannot detect such a change.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 6");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 7");
 
 /// The block that ends the visited set if a graph follows. No batch of visited states has this length.
 const GRAPH_MARKER: &[u8] = b"graph";

@@ -62,7 +62,7 @@ impl Compilation {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
-            crate::back::tla::translate(&self.sources, file, modules, self.normal()?, out)
+            crate::back::tla::translate(&self.sources, file, modules, self.normal_with_environment()?, out)
         };
         self.memoize(&self.tla, find).ok()
     }
@@ -166,7 +166,7 @@ impl Compilation {
     pub fn origins(&self) -> Option<&Origins> {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
-            let Trees { model, normal } = self.normal()?;
+            let Trees { model, normal } = self.normal_with_environment()?;
             pluscal::origins(&self.sources, file, modules, model, normal, out)
         };
         self.memoize(&self.origins, find).ok()
@@ -198,7 +198,7 @@ impl Compilation {
 
     fn translate(&self, out: &mut Diagnostics) -> Option<String> {
         let (file, modules) = self.files()?;
-        let translation = self.translate_trees(file, modules, self.normal()?, out)?;
+        let translation = self.translate_trees(file, modules, self.normal_with_environment()?, out)?;
         portability::warn_module_name(self.sources.model(), &file.module, out);
         // Afterwards, no name has two meanings in the module.
         translation.check_names(out);

@@ -72,6 +72,7 @@ impl Program {
             });
             section.block.each(&mut |block| match &block.end {
                 End::If(condition, ..) => found.extend(both(condition)),
+                End::Either(arms) if self.model.environment.is_added(arms) => {}
                 End::Either(arms) => found.extend((0..arms.len()).map(|arm| Branch::of_blocks(arms, arm))),
                 End::Goto(_) | End::Return | End::Call(..) => {}
             });

@@ -1,7 +1,7 @@
 //! The interpreter's view of a model ([`Program`]), and the representation of its states.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use mpcal_values::Value;
 
@@ -66,6 +66,8 @@ pub struct Program {
     pub(super) is_counting: bool,
     /// The record of the branches that steps have taken, once it has been asked for.
     pub(super) arms: OnceLock<ArmTable>,
+    /// The original program, if this one has [environment steps](Self::with_environment).
+    pub(super) without_environment: Option<Arc<Program>>,
     /// The compiled expressions. They are compiled on first use, after which no other field may change.
     code: OnceLock<SectionCode>,
     /// The compiled initial conditions and stuttering actions of a user-written specification.
@@ -212,6 +214,7 @@ impl Program {
             watch: None,
             is_counting: false,
             arms: OnceLock::new(),
+            without_environment: None,
             code: OnceLock::new(),
             conditions: OnceLock::new(),
         })
@@ -222,9 +225,13 @@ impl Program {
     /// # Errors
     /// Returns an error report if the model does not compile, or if a constant has no value.
     pub fn of(compilation: &Compilation) -> Result<Self, String> {
-        let Some(CheckableModel { model, normal, names }) = compilation.checkable_model() else {
-            return Err(compilation.report(false));
-        };
+        let checkable = compilation.checkable_model().ok_or_else(|| compilation.report(false))?;
+        Self::configured(compilation, checkable)
+    }
+
+    /// Creates the program for `checkable`, which is a model of `compilation`.
+    pub(super) fn configured(compilation: &Compilation, checkable: &CheckableModel) -> Result<Self, String> {
+        let CheckableModel { model, normal, names } = checkable;
         let (constants, mut configured) = (super::configured_constants(compilation).collect(), model.clone());
         if let Some(configuration) = compilation.configuration() {
             crate::front::configuration::configure(&mut configured, configuration);
@@ -262,6 +269,7 @@ impl Program {
             watch: None,
             is_counting: false,
             arms: OnceLock::new(),
+            without_environment: None,
             code: OnceLock::new(),
             conditions: OnceLock::new(),
         }

@@ -268,6 +268,7 @@ impl<'r> EvalContext<'r> {
                 self.log_condition(Site::End(&block.end), c, holds);
                 self.block(if holds { a } else { b })
             }
+            End::Either(arms) if self.program.model.environment.is_added(arms) => self.own_or_environment_step(arms),
             End::Either(arms) => {
                 let chosen = self.choose_arm(arms)?;
                 self.record_branch(|| Branch::of_blocks(arms, chosen));
@@ -428,7 +429,10 @@ impl<'r> EvalContext<'r> {
                 self.bind(*bound, Ok(element));
             }
             Step::Read { bound, parameter, indices, span } => {
-                let value = self.read(*span, *parameter, indices)?;
+                let value = match self.substitute(*bound, *parameter) {
+                    Some(substitute) => self.read_substitute(substitute, *parameter, indices)?,
+                    None => self.read(*span, *parameter, indices)?,
+                };
                 self.bind_value(*bound, value.map_err(|fault| self.used_at(*parameter, *span, fault)));
             }
             Step::Write { parameter, indices, value, span, .. } => {

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use foldhash::{HashMap, HashSet};
 
-use super::branches::Branch;
+use super::branches::{Arm, Branch};
 use super::context::EvalContext;
 use super::program::{Process, Program};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::environment::Environment;
 use crate::ir::normal::{End, Section, Step};
 use crate::ir::resolved::ExprKind;
 
@@ -71,7 +72,7 @@ fn set(flag: &AtomicBool) {
 }
 
 impl ArmTable {
-    fn add_section(&mut self, section: &Section) {
+    fn add_section(&mut self, section: &Section, environment: &Environment) {
         let (first, label) = (self.arms.len(), section.label);
         section.block.each_step(&mut |step| match step {
             Step::If(condition, then, otherwise) => {
@@ -92,6 +93,12 @@ impl ArmTable {
                 let is_empty = otherwise.steps.is_empty() && matches!(otherwise.end, End::Goto(_));
                 let is_reported = (is_exit || !is_empty) && !is_dead_end(&otherwise.steps);
                 self.add(label, vec![then, (address(&**otherwise), Branch::of_if(condition, false), is_reported)]);
+            }
+            End::Either(arms) if environment.is_added(arms) => {
+                // Environment steps count as steps of the label, so this branch shows whether its own code runs.
+                let own = Branch { at: section.span, arm: Arm::Either(0) };
+                let arm = |at| (address(&arms[at]), (at == 0).then_some(own), true);
+                self.add(label, (0..arms.len()).map(arm).collect());
             }
             End::Either(arms) => {
                 let arm = |at| (address(&arms[at]), Branch::of_blocks(arms, at), !is_dead_end(&arms[at].steps));
@@ -120,7 +127,9 @@ impl Program {
         self.arms.get_or_init(|| {
             let (mut table, bodies) =
                 (ArmTable::default(), self.normal.archetypes.iter().chain(&self.normal.procedures));
-            bodies.flat_map(|body| &body.sections).for_each(|section| table.add_section(section));
+            bodies
+                .flat_map(|body| &body.sections)
+                .for_each(|section| table.add_section(section, &self.model.environment));
             table
         });
     }

@@ -114,16 +114,21 @@ impl Program {
     /// # Errors
     /// Returns an error report if the model does not compile, or if a constant has no value.
     pub fn watching(compilation: &Compilation) -> Result<Self, String> {
-        let (mut program, sources) = (Self::of(compilation)?, compilation.sources());
+        let mut program = Self::of(compilation)?;
+        program.watch_differences(compilation);
+        Ok(program)
+    }
+
+    pub(super) fn watch_differences(&mut self, compilation: &Compilation) {
+        let sources = compilation.sources();
         let libraries = sources.files().filter_map(|f| Some((f.span(0..f.text.len()), community::built_in_name(f)?)));
-        program.watch = Some(Watch {
+        self.watch = Some(Watch {
             recorded: Mutex::default(),
             properties: Mutex::default(),
             libraries: libraries.collect(),
-            origins: program.model.operators.iter().map(|definition| OperatorOrigin::of(definition, sources)).collect(),
-            order_independent: order_independent_choices(&program.model),
+            origins: self.model.operators.iter().map(|definition| OperatorOrigin::of(definition, sources)).collect(),
+            order_independent: order_independent_choices(&self.model),
         });
-        Ok(program)
     }
 
     /// Returns a warning for each expression whose evaluation so far may have differed from TLC's, in source order.

@@ -8,6 +8,7 @@ mod expr;
 mod globals;
 mod let_instance;
 mod mapping;
+mod markers;
 mod modules;
 mod names;
 mod overrides;
@@ -290,7 +291,7 @@ impl<'a> Resolver<'a, '_> {
     /// Reports duplicate names among the declarations of each kind, and within each archetype and procedure.
     fn check_unique(&mut self, block: &Block) {
         let imports = block.imports.iter().flat_map(|import| &import.names);
-        let (statements, mappings): (Vec<_>, Vec<_>) = imports.partition(|name| name.text == ast::RESTART);
+        let (statements, mappings): (Vec<_>, Vec<_>) = imports.partition(|name| ast::is_standard_statement(&name.text));
         let kinds: [Vec<&Name>; 5] = [
             statements.into_iter().chain(block.macros.iter().map(|m| &m.name)).collect(),
             mappings.into_iter().chain(block.mapping_macros.iter().map(|m| &m.name)).collect(),

@@ -1,4 +1,4 @@
-//! The standard library: the mapping macros and the statement `restart()` that a model can `import`.
+//! The standard library: the mapping macros and the statements that a model can `import`.
 //!
 //! Each mapping macro is a file in the directory `standard`, which is embedded in the compiler. This module lists the
 //! files, and states what each macro requires of the variable that it maps.
@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use crate::base::diagnostic::Diagnostics;
 use crate::base::source::Source;
 use crate::ir::resolved::Standard;
-use crate::syntax::ast::{MappingMacro, RESTART};
+use crate::syntax::ast::{MappingMacro, FAULT, HOLD, RESTART};
 
 /// The name of the parameter through which a standard macro counts its faults.
 pub(crate) const BUDGET: &str = "budget";
@@ -20,6 +20,16 @@ const RESTART_TEXT: &str = r"\* A crash and recovery of the process, for use as 
 \* `x[self]` of each parameter that has no mapping macro and whose variable is not `@durable`.
 \* A `@durable` archetype keeps its label and its local variables.
 macro restart()";
+
+const HOLD_TEXT: &str = r"\* The point in a `read` block at which the environment has chosen its answer.
+\*
+\* If a guard rejects the answer, the resource keeps it: the process's next read continues from here. A write discards it.
+macro hold()";
+
+const FAULT_TEXT: &str = r"\* The mark of a faulty path in a mapping macro.
+\*
+\* Faults may end at any time, so fairness never forces this path, and it hides no deadlock.
+macro fault()";
 
 /// The kind of value that a standard macro expects in `$variable`.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,7 +115,8 @@ impl Importable {
     /// Returns all items of the standard library.
     pub fn all() -> impl Iterator<Item = Self> {
         let macros = Standard::ALL.iter().map(|standard| Self { name: standard.name(), text: entry(*standard).0 });
-        macros.chain([Self { name: RESTART, text: RESTART_TEXT }])
+        let statements = [(RESTART, RESTART_TEXT), (HOLD, HOLD_TEXT), (FAULT, FAULT_TEXT)];
+        macros.chain(statements.map(|(name, text)| Self { name, text }))
     }
 
     /// Returns the item with this name.

@@ -126,6 +126,8 @@ pub struct Model {
     pub qualifiers: HashMap<ExprId, Symbol>,
     /// The source statement of each expression.
     pub(crate) regions: super::regions::Regions,
+    /// The choices that mapping macros leave to the environment.
+    pub(crate) environment: super::environment::Environment,
     /// One more than the largest [`ExprId`].
     pub expr_count: u32,
 }

@@ -34,11 +34,14 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
         inside: None,
         groups: 0,
     };
-    Normal {
+    let mut normal = Normal {
         archetypes: archetypes.iter().map(|b| cx.body(b, Jump::Done)).collect(),
         procedures: procedures.iter().map(|b| cx.body(b, Jump::Error)).collect(),
         mapping_macros: mappings.iter().map(|(r, w)| MappingBody { read: cx.steps(r), write: cx.steps(w) }).collect(),
-    }
+    };
+
+    model.environment.extract(&mut normal);
+    normal
 }
 
 struct Normalizer<'s, 'm, 'd> {

@@ -272,6 +272,17 @@ impl Block {
 /// The name of the importable statement `restart()`.
 pub(crate) const RESTART: &str = "restart";
 
+/// The name of the importable statement that makes a mapping macro's answer binding.
+pub(crate) const HOLD: &str = "hold";
+
+/// The name of the importable statement that marks a fault in a mapping macro.
+pub(crate) const FAULT: &str = "fault";
+
+/// Returns `true` if `name` is a statement of the standard library, as opposed to a mapping macro.
+pub(crate) fn is_standard_statement(name: &str) -> bool {
+    [RESTART, HOLD, FAULT].contains(&name)
+}
+
 /// An import of items from the standard library: `import A, B`.
 #[derive(Clone, Debug)]
 pub(crate) struct Import {

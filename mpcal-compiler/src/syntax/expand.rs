@@ -8,7 +8,8 @@ use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt, StmtKind, Unit, RESTART,
+    is_standard_statement, AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt,
+    StmtKind, Unit,
 };
 
 /// A call of a macro, which expansion has replaced with the macro's body.
@@ -28,8 +29,9 @@ pub(crate) struct MacroUse {
 /// the rest of the block can still be checked.
 pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
     let macros: HashMap<Symbol, Macro> = block.macros.iter().map(|m| (m.name.text, m.clone())).collect();
-    let imports_restart = block.imports.iter().flat_map(|import| &import.names).any(|name| name.text == RESTART);
-    let mut expander = Expander { macros: &macros, names: names_in_macros(&block.macros), imports_restart, out };
+    let imports = block.imports.iter().flat_map(|import| &import.names).map(|name| name.text);
+    let imported = imports.filter(|name| is_standard_statement(name)).collect();
+    let mut expander = Expander { macros: &macros, names: names_in_macros(&block.macros), imported, out };
     let recursive = block.macros.iter().filter(|m| expander.check_recursion(m)).count();
     if recursive > 0 {
         return false;
@@ -65,8 +67,8 @@ struct Expander<'m, 'd> {
     macros: &'m HashMap<Symbol, Macro>,
     /// The names that occur in any macro. A renamed binder avoids them all, because it encloses the nested macros.
     names: HashSet<Symbol>,
-    /// `true` if `restart()` is the imported statement, which is left for name resolution to expand.
-    imports_restart: bool,
+    /// The imported statements, such as `restart()`, which are left for name resolution to expand.
+    imported: HashSet<Symbol>,
     out: &'d mut Diagnostics,
 }
 
@@ -99,7 +101,7 @@ impl Expander<'_, '_> {
 
     fn stmt(&mut self, stmt: &mut Stmt) {
         match &mut stmt.kind {
-            StmtKind::Macro(name, _) if self.imports_restart && name.text == RESTART => {}
+            StmtKind::Macro(name, _) if self.imported.contains(&name.text) => {}
             StmtKind::Macro(name, args) => {
                 let (name, args) = (name.clone(), std::mem::take(args));
                 stmt.expands = self.macros.get(&name.text).map(|m| {
@@ -127,8 +129,8 @@ impl Expander<'_, '_> {
         let Some(m) = self.macros.get(&name.text) else {
             let known = self.macros.keys().map(|k| &**k);
             let error = Diagnostic::error("unknown-macro", name.span, format!("there is no macro `{}`", name.text));
-            self.out.push(match name.text == RESTART {
-                true => error.help("write `import restart;` at the start of the block"),
+            self.out.push(match is_standard_statement(&name.text) {
+                true => error.help(format!("write `import {};` at the start of the block", name.text)),
                 false => error.suggest(&name.text, known),
             });
             return StmtKind::Skip;

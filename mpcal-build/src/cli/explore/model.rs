@@ -88,8 +88,9 @@ impl Loader<'_> {
         };
         let archetypes = |compilation: &Compilation| -> Result<Exit, Refusal> {
             let system = Engine::Automatic.interpreted(compilation, None)?;
-            let checker =
-                system.and_then(|system| Ok(Checker::Archetypes(Box::new((system, Program::of(compilation)?)))));
+            let checker = system.and_then(|system| {
+                Ok(Checker::Archetypes(Box::new((system, Program::of(compilation)?.with_environment(compilation)?))))
+            });
             Ok(keep(checker.map(|checker| (checker, compilation.sources()))))
         };
         let plain = |compilation: &SpecCompilation, _: Option<&Refusal>| {

@@ -71,7 +71,7 @@ fn outcome(behaviour: &Behaviour, output: &str) -> Outcome {
 
 /// Returns the page in terms of the MPCal model, or `None` if the interpreter cannot follow the `printed` states.
 fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outcome: Outcome) -> Option<Document> {
-    let program = Program::of(compilation).ok()?;
+    let program = Program::of(compilation).ok()?.with_environment(compilation).ok()?;
     let (first, rest) = printed.split_first()?;
     let mut state = program.initial().ok()?.into_iter().find(|state| agrees(&program, state, first))?;
     let mut page = Page::new(file, Origin::Tlc, compilation.sources(), Model::Archetypes(&program));

@@ -101,7 +101,9 @@ impl<'r> Run<'r> {
         findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
-        if let Some(Ok(program)) = flags.html.as_ref().map(|_| Program::of(compilation)) {
+        let searched =
+            |program: Program| if linked.is_some() { Ok(program) } else { program.with_environment(compilation) };
+        if let Some(Ok(program)) = flags.html.as_ref().map(|_| Program::of(compilation).and_then(searched)) {
             findings.without_alias = system.without_alias(&findings.report);
             findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Archetypes(&program)));
         }

@@ -116,6 +116,13 @@ impl Interpreted {
         let (certain, open): (Vec<_>, Vec<_>) = program.untaken_branches().into_iter().partition(|own| own.is_certain);
         for UntakenBranch { label, branch, .. } in certain {
             let excerpt = Excerpt::new(sources, branch.at);
+            // A branch at a label stands for the label's own code, beside its environment steps.
+            if let Some(process) = first.iter().find(|process| program.label_span(process, &label) == Some(branch.at)) {
+                let message = format!("the label {label} of {} is never enabled", program.archetype(process));
+                vacuity.add(VacuityKind::Action, &label, excerpt, message);
+                continue;
+            }
+
             let message = match branch.arm {
                 Arm::If(holds) => {
                     format!("at {label}, no step is taken with this condition {}: {}", Value::Bool(holds), excerpt.text)

@@ -25,15 +25,21 @@ impl Interpreted {
         code: Option<Code>,
         warns: bool,
     ) -> Result<Self, String> {
+        // Generated code has no environment steps.
+        let program = if code.is_some() { program } else { program.with_environment(compilation)? };
         let suspects = (warns && code.is_some()).then(|| Suspects::of(&program, compilation));
         Self::build(program, compilation.sources().clone(), code, suspects)
     }
 
-    /// Returns this system with the opaque `values` added to their sets, or `None` if there are none.
-    pub(crate) fn with_opaque_values(&self, values: impl FnOnce() -> BTreeSet<Value>) -> Result<Option<Self>, String> {
+    /// Returns the system that a recording is validated against, or `None` if that is this one. It has no environment
+    /// steps, and the opaque `values` are added to their sets.
+    pub(crate) fn for_recording(&self, values: impl FnOnce() -> BTreeSet<Value>) -> Result<Option<Self>, String> {
         let ModelContext { program, sources, .. } = &*self.shared;
         let values = if program.has_opaque_sets() { values() } else { BTreeSet::new() };
-        let extended = (!values.is_empty()).then(|| program.with_opaque_values(&values));
+        let original = program.without_environment();
+        let program = original.as_ref().unwrap_or(program);
+
+        let extended = (!values.is_empty()).then(|| program.with_opaque_values(&values)).or(original);
         extended.map(|program| Self::build(program, sources.clone(), None, None)).transpose()
     }
 
@@ -41,10 +47,17 @@ impl Interpreted {
     #[cfg(feature = "runtime")]
     pub(super) fn simulated(&self) -> Result<&Self, String> {
         let ModelContext { program, sources, .. } = &*self.shared;
-        if !program.has_opaque_sets() {
+        if !program.has_opaque_sets() && program.environment_variables().next().is_none() {
             return Ok(self);
         }
-        let build = || Self::build(program.with_observed_opaque_values(), sources.clone(), None, None).map(Box::new);
+
+        let build = || {
+            let observed = match program.without_environment() {
+                Some(original) if !program.has_opaque_sets() => original,
+                original => original.as_ref().unwrap_or(program).with_observed_opaque_values(),
+            };
+            Self::build(observed, sources.clone(), None, None).map(Box::new)
+        };
         self.simulated.get_or_init(build).as_deref().map_err(Clone::clone)
     }
 

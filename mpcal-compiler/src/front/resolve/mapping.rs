@@ -20,7 +20,7 @@ use crate::front::standard::{self, Importable};
 use crate::ir::resolved::{
     Expr, ExprKind, MappingMacro, MappingMacroId, Standard, Stmt, StmtKind, VariableId, VariableKind,
 };
-use crate::syntax::ast::{self, Block, Name, RESTART};
+use crate::syntax::ast::{self, Block, Name};
 
 /// The state that resolution keeps about mapping macros.
 #[derive(Default)]
@@ -57,7 +57,7 @@ impl Resolver<'_, '_> {
             if let Some(standard) = standard::find(&name.text) {
                 let m = ast::MappingMacro { name: name.clone(), ..standard::parse(standard) };
                 self.declare_macro(m, Some(standard), Vec::new(), Vec::new());
-            } else if name.text != RESTART {
+            } else if !ast::is_standard_statement(&name.text) {
                 let known: Vec<_> = Importable::all().map(Importable::name).collect();
                 self.out.push(
                     Diagnostic::error("unknown-import", name.span, format!("cannot import `{}`", name.text))

@@ -89,13 +89,13 @@ impl Resolver<'_, '_> {
             A::Goto(name) => StmtKind::Goto(name.text, name.span),
             A::Call(name, args) => self.call(name, args),
             A::Block(list) => StmtKind::Block(self.stmts(list)),
-            // Macro expansion leaves only `restart()`.
+            // Macro expansion leaves only the imported statements.
             A::Macro(name, arguments) => {
                 if !arguments.is_empty() {
-                    let message = format!("macro `restart` expects 0 arguments, found {}", arguments.len());
+                    let message = format!("macro `{}` expects 0 arguments, found {}", name.text, arguments.len());
                     self.out.push(Diagnostic::error("arity", name.span, message));
                 }
-                StmtKind::Goto(super::restart::PLACEHOLDER.into(), name.span)
+                self.marker(name).unwrap_or_else(|| StmtKind::Goto(super::restart::PLACEHOLDER.into(), name.span))
             }
         };
         Stmt { label, kind, span: s.span }

@@ -6,8 +6,8 @@ use super::{Declaration, DeclarationId, Kind, Names};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process, ProcessKind, Stmt, StmtKind,
-    Unit, Variable, RESTART,
+    is_standard_statement, Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process,
+    ProcessKind, Stmt, StmtKind, Unit, Variable,
 };
 use crate::syntax::expand::children;
 
@@ -163,7 +163,7 @@ impl DeclarationCollector<'_> {
         self.variables(&block.variables, Kind::Global);
         self.scope = block.span;
         for name in block.imports.iter().flat_map(|import| &import.names) {
-            self.add(name, if name.text == RESTART { Kind::Macro } else { Kind::MappingMacro }, name.span);
+            self.add(name, if is_standard_statement(&name.text) { Kind::Macro } else { Kind::MappingMacro }, name.span);
             self.names.imports.push(name.span);
         }
         for m in &block.macros {

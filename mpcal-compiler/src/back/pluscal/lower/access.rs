@@ -16,6 +16,7 @@ use super::{Lowerer, VariableMap};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
+use crate::ir::environment::Purpose;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{
     BoundId, Expr, ExprKind, Initial, MappingMacroId, PathStep, Variable, VariableId, VariableKind,
@@ -36,13 +37,19 @@ impl Lowerer<'_, '_> {
     pub(super) fn read(&mut self, frame: &VariableMap, read: Read, next: Option<&Step>, out: &mut Vec<Step>) -> bool {
         let Read { bound, parameter, indices, span } = read;
         let Some(target) = frame.refs.get(&parameter).copied() else { return false };
-        let Some(mapping) = target.mapping else {
+        let substitute = self.lowered.model.substitute(bound, target.variable, target.mapping);
+        let Some(mapping) = substitute.map(|substitute| substitute.mapping).or(target.mapping) else {
             let value = self.indexed_variable(target.variable, &indices, span);
             out.push(Step::Let { bound, value, author: false });
             return false;
         };
         let body = self.normal.mapping_macros[mapping.index()].read.clone();
-        let (start, mut expansion) = (out.len(), self.expansion(mapping, "Read", parameter, &indices));
+        let verb = match substitute.map(|substitute| substitute.purpose) {
+            None | Some(Purpose::Read) => "Read",
+            Some(Purpose::Hold) => "Hold",
+            Some(Purpose::Discard) => "Discard",
+        };
+        let (start, mut expansion) = (out.len(), self.expansion(mapping, verb, parameter, &indices));
         let indices = self.bind_unstable(indices, "index", &body, target.variable, out);
         let mut renamed = HashMap::new();
         let is_read = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
@@ -91,7 +98,7 @@ impl Lowerer<'_, '_> {
         temporary
     }
 
-    /// Describes an access to `parameter[indices]`. `verb` is `Read` or `Write`. The caller sets the number of steps.
+    /// Describes an access to `parameter[indices]`. `verb` names its kind. The caller sets the number of steps.
     fn expansion(&self, mapping: MappingMacroId, verb: &str, parameter: VariableId, indices: &[Expr]) -> Expansion {
         let model = &self.lowered.model;
         let (mapping, parameter) = (&model.mapping_macros[mapping.index()], model.variable(parameter).name);

@@ -1,0 +1,65 @@
+//! The queries of [`Compilation`] for the model with its environment steps, which the checker and the translations use.
+
+use std::sync::OnceLock;
+
+use super::{Compilation, QueryResult};
+use crate::back::pluscal::scope::FileScope;
+use crate::base::diagnostic::Diagnostics;
+use crate::ir::normal::Normal;
+use crate::ir::resolved::Model;
+#[cfg(feature = "interpret")]
+use crate::ir::trees::CheckableModel;
+use crate::ir::trees::Trees;
+
+/// The cached results of this module's queries, which report no diagnostics of their own.
+#[derive(Debug, Default)]
+pub(super) struct EnvironmentQueries {
+    normal: OnceLock<QueryResult<Trees>>,
+    #[cfg(feature = "interpret")]
+    checkable: OnceLock<QueryResult<CheckableModel>>,
+}
+
+impl Compilation {
+    /// Returns the [normal form](Self::normal) with its environment steps.
+    pub(crate) fn normal_with_environment(&self) -> Option<&Trees> {
+        let plain = self.normal()?;
+        if plain.model.environment.marked.is_empty() {
+            return Some(plain);
+        }
+
+        let find = |_: &mut Diagnostics| {
+            let mut trees = plain.clone();
+            self.add_environment_steps(&mut trees.model, &mut trees.normal)?;
+            Some(trees)
+        };
+        self.memoize(&self.environment.normal, find).ok()
+    }
+
+    /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn checkable_with_environment(&self) -> Option<&CheckableModel> {
+        self.normal_with_environment()?.model.environment.variables().next()?;
+
+        let find = |out: &mut Diagnostics| {
+            let operators = self.configuration()?.checked_operators(out);
+            let CheckableModel { mut model, mut normal, mut names } = self.with_properties(&operators, out)?;
+
+            self.add_environment_steps(&mut model, &mut normal)?;
+            names.variables.extend(model.environment.variables().map(|added| model.variable(added).name));
+            crate::middle::specialize::specialize(&mut model, &mut normal);
+            Some(CheckableModel { model, normal, names })
+        };
+        self.memoize(&self.environment.checkable, find).ok()
+    }
+
+    fn add_environment_steps(&self, model: &mut Model, normal: &mut Normal) -> Option<()> {
+        let (file, modules) = self.files()?;
+        let scope = FileScope::new(&self.sources, &file.module, modules, &file.block);
+        let declared = [&scope.before, &scope.define, &scope.after, &scope.bound_in_define, &scope.bound_after];
+
+        // A mere mention does not take a name, so that a `VIEW` or a hand-written action can use the added variables.
+        let is_free = |name: &str| declared.iter().all(|names| !names.contains_key(name));
+        crate::middle::environment::add_steps(model, normal, &is_free);
+        Some(())
+    }
+}

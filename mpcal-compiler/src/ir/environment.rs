@@ -1,0 +1,116 @@
+//! The tables behind `hold()` and `fault()`, the statements with which a mapping macro marks the environment's choices.
+//!
+//! Name resolution records the markers, and normalization takes them out of the normal form, so generated code and
+//! trace validation never see them. `middle::environment` turns them into steps for the checker and the translations.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use crate::base::source::Span;
+use crate::ir::normal::{Block, MappingBody, Normal, Step};
+use crate::ir::resolved::{BoundId, ExprId, MappingMacroId, Model, VariableId};
+
+/// A statement that marks a choice of the environment. In the trees it has the form `await TRUE`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Marker {
+    /// `hold()`: the resource keeps the answer that it has chosen so far until a step consumes it.
+    Hold,
+    /// `fault()`: this path is a fault, which need never occur.
+    Fault,
+}
+
+/// The job of a [`Substitute`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A read by the process, which consumes the held answer if there is one.
+    Read,
+    /// The environment's choice of an answer to hold.
+    Hold,
+    /// The removal of a held answer before a write.
+    Discard,
+}
+
+/// A `read` block that runs in place of a parameter's own at one `Step::Read`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Substitute {
+    /// The generated mapping macro that has the block.
+    pub(crate) mapping: MappingMacroId,
+    pub(crate) purpose: Purpose,
+}
+
+/// A read step by the name that it binds, with the declaration of its variable and the mapping macro if it is mapped.
+pub(crate) type ReadKey = (BoundId, Option<(Span, MappingMacroId)>);
+
+/// The markers of a model, and the additions that `middle::environment` has made for them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Environment {
+    /// The markers, by the id of their `TRUE`.
+    pub(crate) markers: HashMap<ExprId, Marker>,
+    /// The blocks of each mapping macro that has markers, with the markers in place.
+    pub(crate) marked: BTreeMap<MappingMacroId, MappingBody>,
+    pub(crate) substitutes: HashMap<ReadKey, Substitute>,
+    /// The added variables for held answers. Each is a function whose keys are tuples that start with a process id.
+    pub(crate) held: Vec<VariableId>,
+    /// The added variable that is `TRUE` once no more faults occur.
+    pub(crate) faults_ended: Option<VariableId>,
+    /// The names that the last read of each added step binds.
+    pub(crate) hold_reads: HashSet<BoundId>,
+}
+
+impl Environment {
+    /// Returns the marker that `step` stands for, if any.
+    pub(crate) fn marker(&self, step: &Step) -> Option<Marker> {
+        let Step::Await(condition) = step else { return None };
+        self.markers.get(&condition.id).copied()
+    }
+
+    /// Returns `true` if `steps` contain `marker` at any depth.
+    pub(crate) fn contains(&self, steps: &[Step], marker: Marker) -> bool {
+        let is_inside = |step: &Step| step.inner().into_iter().any(|inner| self.contains(inner, marker));
+        steps.iter().any(|step| self.marker(step) == Some(marker) || is_inside(step))
+    }
+
+    /// Removes all markers from `steps`.
+    pub(crate) fn strip(&self, steps: &mut Vec<Step>) {
+        steps.retain(|step| self.marker(step).is_none());
+        steps.iter_mut().flat_map(Step::inner_mut).for_each(|inner| self.strip(inner));
+    }
+
+    /// Removes the markers from the mapping macros of `normal`, and keeps the original blocks in `marked`.
+    pub(crate) fn extract(&mut self, normal: &mut Normal) {
+        for (id, body) in (0..).map(MappingMacroId).zip(&mut normal.mapping_macros) {
+            let has = |marker| self.contains(&body.read, marker) || self.contains(&body.write, marker);
+            if has(Marker::Hold) || has(Marker::Fault) {
+                self.marked.insert(id, body.clone());
+                self.strip(&mut body.read);
+                self.strip(&mut body.write);
+            }
+        }
+    }
+
+    /// Returns the added global variables.
+    pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> + '_ {
+        self.faults_ended.into_iter().chain(self.held.iter().copied())
+    }
+
+    /// Returns `true` if `arms` are those of an added `either`: the model's own code, and then environment steps.
+    #[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the interpreter reports branches"))]
+    pub(crate) fn is_added(&self, arms: &[Block]) -> bool {
+        let last = arms.last().and_then(|arm| arm.steps.last());
+        matches!(last, Some(Step::Read { bound, .. }) if self.hold_reads.contains(bound))
+            || matches!(last, Some(Step::Assign { variable, .. }) if self.faults_ended == Some(*variable))
+    }
+}
+
+impl Model {
+    /// Returns the substitute for the read that binds `bound`, if that read reaches `variable` through `mapping`.
+    pub(crate) fn substitute(
+        &self,
+        bound: BoundId,
+        variable: VariableId,
+        mapping: Option<MappingMacroId>,
+    ) -> Option<Substitute> {
+        // Lowering copies variables, and a copy keeps the span of its declaration.
+        let resource = mapping.map(|mapping| (self.variable(variable).span, mapping));
+        self.environment.substitutes.get(&(bound, resource)).copied()
+    }
+}

@@ -1,0 +1,94 @@
+//! Environment steps: makes the environment's choices binding for deadlock and liveness.
+//!
+//! A critical section is enabled if any of its paths is, so a guard selects among the choices of a mapping macro, and
+//! fairness forces a fault on a process that has no other step. Real resources do neither. This pass gives the affected
+//! sections extra steps that stay at their label:
+//!
+//! ```text
+//! either { …the section… }
+//! or { …the read block up to hold()…; xHeld[<<self>>] := …the answer… }     later reads resume after hold()
+//! or { await ~faultsEnded; faultsEnded := TRUE }                            fault() blocks from now on
+//! ```
+//!
+//! In: a model in normal form. Out: the model that the checker and both translations use. It has every behaviour of the
+//! original, and needs no new process and no new fairness condition, so `pcal.trans` can translate it. An answer is held
+//! only where [`rejection`] finds that a guard may depend on it, which spares most models the extra states.
+
+mod builder;
+mod faults;
+mod held;
+mod one_step;
+mod rejection;
+mod resources;
+mod slice;
+mod split;
+
+pub(crate) use one_step::warn_answers_in_one_step;
+
+use self::builder::Builder;
+use self::held::HeldAnswers;
+use self::resources::Resources;
+use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
+use crate::ir::resolved::Model;
+
+/// Adds the environment steps to a model. `is_free` accepts the names that the surrounding module leaves to variables.
+pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, is_free: &dyn Fn(&str) -> bool) {
+    if model.environment.marked.is_empty() {
+        return;
+    }
+
+    let resources = Resources::of(model, normal);
+    let labels = sections(normal).map(|section| section.label).collect();
+    let has_faults = sections(normal).any(|section| !faults::forcible(model, &resources, &section.block).is_empty());
+
+    let Normal { archetypes, procedures, mapping_macros } = normal;
+    let mut bodies: Vec<&mut Body> = archetypes.iter_mut().chain(procedures).collect();
+    let mut builder = Builder { model, macros: mapping_macros, span: Default::default(), labels, is_free };
+    if has_faults {
+        faults::guard_faults(&mut builder);
+    }
+
+    let mut held = HeldAnswers::new(&resources);
+    for section in bodies.iter_mut().flat_map(|body| &mut body.sections) {
+        add_to_section(&mut builder, &mut held, &resources, section);
+    }
+
+    // An answer that is held at one label is consumed at any label, so this needs the complete set of held resources.
+    for section in bodies.iter_mut().flat_map(|body| &mut body.sections) {
+        section.block.each_mut(&mut |block| held.redirect_accesses(&mut builder, &mut block.steps));
+    }
+}
+
+fn sections(normal: &Normal) -> impl Iterator<Item = &Section> {
+    normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections)
+}
+
+fn add_to_section(builder: &mut Builder<'_>, held: &mut HeldAnswers<'_>, resources: &Resources, section: &mut Section) {
+    let label = section.label;
+    let span = section.span;
+    let mut extend = |block: &mut Block| {
+        let mut added = held.hold_steps(builder, block, label);
+        builder.span = span;
+        added.extend(faults::end_step(builder, resources, block));
+        if added.is_empty() {
+            return false;
+        }
+
+        let stay = |steps| Block { steps, end: End::Goto(Jump::Label(label)) };
+        let own = std::mem::replace(block, stay(Vec::new()));
+        block.end = End::Either(std::iter::once(own).chain(added.into_iter().map(stay)).collect());
+        true
+    };
+
+    // A loop whose condition uses no mapping macro gets the steps inside its arms, and so remains a `while`.
+    let is_plain =
+        |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).is_empty());
+    let is_plain_loop = section.is_loop && section.block.steps.iter().all(is_plain);
+    if is_plain_loop {
+        for arm in section.block.end.blocks_mut() {
+            extend(arm);
+        }
+    } else if extend(&mut section.block) {
+        section.is_loop = false;
+    }
+}

@@ -1,0 +1,83 @@
+//! [`Builder`], which creates the expressions, steps and variables that environment steps consist of.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::base::fresh_name::fresh_name;
+use crate::base::operators::Op;
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::ir::alpha_rename::AlphaRenamer;
+use crate::ir::normal::{MappingBody, Step};
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind};
+
+/// A model under construction.
+pub(super) struct Builder<'m> {
+    pub(super) model: &'m mut Model,
+    /// The blocks of the model's mapping macros.
+    pub(super) macros: &'m mut Vec<MappingBody>,
+    /// The source location of everything that is created.
+    pub(super) span: Span,
+    pub(super) labels: HashSet<Symbol>,
+    /// The test for names that the surrounding module does not declare.
+    pub(super) is_free: &'m dyn Fn(&str) -> bool,
+}
+
+impl Builder<'_> {
+    pub(super) fn expr(&mut self, kind: ExprKind) -> Expr {
+        self.model.expr(kind, self.span)
+    }
+
+    pub(super) fn apply(&mut self, operator: Op, operands: Vec<Expr>) -> Expr {
+        self.expr(ExprKind::Builtin(operator.row(), operands))
+    }
+
+    pub(super) fn index(&mut self, function: Expr, key: Expr) -> Expr {
+        self.expr(ExprKind::Index(Box::new(function), Box::new(key)))
+    }
+
+    pub(super) fn names(&mut self, bounds: &[BoundId]) -> Vec<Expr> {
+        bounds.iter().map(|bound| self.expr(ExprKind::Bound(*bound))).collect()
+    }
+
+    pub(super) fn bound(&mut self, name: &str) -> BoundId {
+        self.model.new_bound(name, self.span, 0)
+    }
+
+    pub(super) fn assign(&self, variable: VariableId, value: Expr) -> Step {
+        Step::Assign { variable, path: Vec::new(), value, group: None, span: self.span }
+    }
+
+    /// Declares a global variable. Its name is `name`, with a number if that is taken.
+    pub(super) fn global(&mut self, name: &str, initial: ExprKind) -> VariableId {
+        let mut taken = self.labels.clone();
+        taken.extend(self.model.variables.iter().map(|variable| variable.name));
+        taken.extend(self.model.bounds.iter().map(|bound| bound.name));
+        taken.extend(self.model.processes.iter().map(|process| process.name));
+        taken.extend(self.model.procedures.iter().map(|procedure| procedure.name));
+        let name = fresh_name(name, |name| (self.is_free)(name) && !taken.contains(name)).into();
+
+        let id = VariableId(self.model.variables.len() as u32);
+        let initial = Initial::Value(self.expr(initial));
+        let kind = VariableKind::Global;
+        self.model.variables.push(Variable { name, span: self.span, kind, initial, is_durable: false });
+        self.model.globals.push(id);
+        id
+    }
+
+    /// Removes the markers from `steps`, and gives their expressions and the names that they bind new ids. Returns the
+    /// new id of each such name.
+    pub(super) fn refresh(&mut self, steps: &mut Vec<Step>) -> HashMap<BoundId, BoundId> {
+        self.model.environment.strip(steps);
+
+        let mut renamer = AlphaRenamer::new(self.model);
+        for step in steps {
+            step.each_mut(&mut |step| {
+                step.each_expr_mut(&mut |e| *e = renamer.copy(e));
+                if let Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. } = step {
+                    *bound = renamer.rename(*bound);
+                }
+            });
+        }
+        renamer.renamed
+    }
+}
