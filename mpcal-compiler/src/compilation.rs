@@ -16,6 +16,7 @@
 //!    `self.network.read(section, &self.id)?`.
 
 mod environment;
+mod scenario;
 #[cfg(feature = "interpret")]
 pub(crate) mod spec;
 mod translation;
@@ -110,6 +111,7 @@ pub struct Compilation {
     options: Options,
     /// `true` if the Rust module has a deployment even if the model does not imply one.
     deployment: bool,
+    scenario: crate::ir::scenario::Scenario,
     sources: Sources,
     parsed: QueryResult<ParsedModel>,
     names: OnceLock<Names>,
@@ -213,6 +215,7 @@ impl Compilation {
             checkable: OnceLock::new(),
             rust: OnceLock::new(),
             deployment: false,
+            scenario: Default::default(),
         }
     }
 
@@ -303,6 +306,7 @@ impl Compilation {
             let resolved = self.resolved().ok()?;
             let mut model = resolved.model.clone();
             let normal = crate::middle::normalize::normalize(&mut model, out);
+            self.check_crashes(&model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(&self.sources, &model, &normal, out);
             Some(Trees { model, normal })

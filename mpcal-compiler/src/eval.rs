@@ -40,6 +40,7 @@ mod pruning;
 mod section;
 mod section_code;
 mod step_matching;
+mod survey;
 mod suspects;
 mod untaken;
 mod warnings;
@@ -59,6 +60,8 @@ pub use self::paths::{Decision, Path, PathAccess, PathFinder};
 pub use self::predicate::{Evaluation, Part, Predicate, StateView};
 pub use self::program::{Process, Program, State};
 pub use self::section::{Successors, Transition};
+#[doc(hidden)]
+pub use self::survey::{Survey, SurveyedClaim};
 pub use self::suspects::Suspects;
 pub use self::untaken::UntakenBranch;
 pub use self::warnings::difference_warning;

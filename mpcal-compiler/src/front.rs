@@ -8,6 +8,7 @@
 pub(crate) mod check;
 pub(crate) mod community;
 pub(crate) mod configuration;
+pub(crate) mod crashes;
 pub(crate) mod durable;
 pub(crate) mod load;
 pub(crate) mod resolve;

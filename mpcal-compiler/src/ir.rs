@@ -3,6 +3,7 @@
 //! * `resolved`: the syntax tree after name resolution, in which every name is an id.
 //! * `normal`: the normal form, in which each body is a list of critical sections.
 //! * `regions`: the statement, branch and macro call from which each step of the normal form comes.
+//! * `scenario`: the crashes, layout and link capacities that a translation adds.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
 //! * `environment`: the choices that mapping macros leave to the environment.
 //! * `trees`: a resolved model bundled with its normal form.
@@ -22,6 +23,7 @@ pub(crate) mod opaque;
 pub(crate) mod origins;
 pub(crate) mod regions;
 pub(crate) mod resolved;
+pub(crate) mod scenario;
 pub(crate) mod storage;
 pub(crate) mod translated;
 pub(crate) mod trees;

@@ -44,6 +44,7 @@ pub use front::check::Rules;
 pub use front::configuration::without_deadlock;
 pub use front::load::{Loader, ModuleReader};
 pub use ir::normal::ReadWriteSet;
+pub use ir::scenario::Scenario;
 pub use middle::recorded;
 pub use syntax::{has_plain_algorithm, mentions_mpcal_block, syntax_diagnostics};
 pub use tools::convert::convert;

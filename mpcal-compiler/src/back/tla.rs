@@ -8,6 +8,7 @@
 //! The module `steps` translates critical sections to actions, `fairness` generates `Spec`, and `formula` prints the
 //! result. The result has a source map, in which each conjunct leads to its statement, or else to its label.
 
+mod crashes;
 mod fairness;
 mod formula;
 mod steps;
@@ -16,6 +17,9 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::ops::Range;
 
+#[cfg(feature = "interpret")]
+pub(crate) use self::crashes::CRASH_ACTION;
+pub(crate) use self::crashes::{wrapper, Crashes};
 use super::pluscal::body::comments;
 use super::pluscal::expr::{ExprPrinter, Spellings, ATOM};
 use super::pluscal::layout::indent;
@@ -31,7 +35,7 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Jump, Section};
 use crate::ir::resolved::{ExprKind, Initial, VariableId};
 use crate::ir::trees::Trees;
-use crate::syntax::ast::{Block, Module};
+use crate::syntax::ast::Module;
 use crate::syntax::File;
 
 /// Translates a model to TLA+ definitions. Returns `None` if an error was reported.
@@ -43,32 +47,32 @@ pub(crate) fn translate(
     file: &File,
     modules: &[Module],
     Trees { model, normal }: &Trees,
+    crashes: Option<&Crashes<'_>>,
     out: &mut Diagnostics,
 ) -> Option<MappedText> {
     let (lowered, scope) =
         crate::back::pluscal::prepare(source, file, modules, model, normal, TargetLanguage::Tla, out)?;
     clash::check_keywords(&lowered.symbols, &scope, out);
-    definitions(source, &file.block, &lowered, model.is_fair, out)
+
+    let defined = file.block.definition_spans.iter().map(|span| copy(source.model(), *span)).collect();
+    let cx = Translator::new(source, &lowered, defined);
+    let crashes = crashes.map(|crashes| crashes::actions(&cx, &scope, crashes, out)).unwrap_or_default();
+
+    let mut body = cx.declarations();
+    body.append(cx.initial());
+    body.append(crashes.definitions);
+    body.append(cx.actions(out)?);
+    body.append(cx.next(crashes.steps));
+    body.append(cx.specification(model.is_fair, crashes.fairness));
+    Some(with_default_constant(body))
 }
 
-/// Prints a lowered algorithm as TLA+ declarations and definitions. Returns `None` if an error was reported.
-fn definitions(
-    sources: &Sources,
-    block: &Block,
-    lowered: &LoweredAlgorithm,
-    is_fair: bool,
-    out: &mut Diagnostics,
-) -> Option<MappedText> {
-    let defined = block.definition_spans.iter().map(|span| copy(sources.model(), *span)).collect();
-    let cx = Translator::new(sources, lowered, defined);
-    let mut body = cx.declarations();
-    for part in [cx.initial(), cx.actions(out)?, cx.next(), cx.specification(is_fair)] {
-        body.append(part);
-    }
+/// Returns `body`, preceded by a declaration of `defaultInitValue` if it needs one.
+fn with_default_constant(body: MappedText) -> MappedText {
     let constant = if body.text.contains("defaultInitValue") { "CONSTANT defaultInitValue\n" } else { "" };
     let mut text = MappedText::from(constant.to_owned());
     text.append(body.trim_start());
-    Some(text)
+    text
 }
 
 /// Returns the [aligned](Source::aligned) lines of `span`, each mapped to its line in `source`.
@@ -381,7 +385,7 @@ impl<'l> Translator<'l> {
     }
 
     /// Returns the definition of the next-state relation `Next`, preceded by `Terminating` if that is needed.
-    fn next(&self) -> MappedText {
+    fn next(&self, node_steps: Vec<TlaFormula>) -> MappedText {
         if self.is_uniprocess && !self.has_pc {
             // The only action is already called `Next`.
             return MappedText::default();
@@ -407,6 +411,7 @@ impl<'l> Translator<'l> {
                 Initial::None => all.extend(process.sections.iter().map(|s| TlaFormula::plain(s.label.to_string()))),
             }
         }
+        all.extend(node_steps);
         if !self.may_terminate() || self.lowered.model.end_is_deadlock {
             return definition("Next", &TlaFormula::Or(all));
         }

@@ -53,13 +53,16 @@ impl Compilation {
     }
 
     fn add_environment_steps(&self, model: &mut Model, normal: &mut Normal) -> Option<()> {
+        crate::middle::environment::add_steps(model, normal, &self.free_names()?);
+        Some(())
+    }
+
+    /// Returns the test for the names that the surrounding module leaves to added variables.
+    pub(super) fn free_names(&self) -> Option<impl Fn(&str) -> bool> {
         let (file, modules) = self.files()?;
         let scope = FileScope::new(&self.sources, &file.module, modules, &file.block);
-        let declared = [&scope.before, &scope.define, &scope.after, &scope.bound_in_define, &scope.bound_after];
 
         // A mere mention does not take a name, so that a `VIEW` or a hand-written action can use the added variables.
-        let is_free = |name: &str| declared.iter().all(|names| !names.contains_key(name));
-        crate::middle::environment::add_steps(model, normal, &is_free);
-        Some(())
+        Some(move |name: &str| scope.clash(name).is_none() && !scope.bound_in_define.contains_key(name))
     }
 }

@@ -1,5 +1,6 @@
 //! The driver of the front end for plain TLA+: [`SpecCompilation`].
 
+mod scenario;
 #[cfg(test)]
 mod tests;
 
@@ -11,10 +12,13 @@ use super::{Compilation, Options};
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::source::{Source, Sources};
 use crate::base::stack::with_stack;
+use crate::base::symbol::Symbol;
 use crate::front::community::library_module;
+use crate::front::crashes::annotated_count;
 use crate::front::load::ModuleReader;
 use crate::front::spec::load::{load, Translated};
 use crate::front::spec::{bundle, invariants};
+use crate::ir::scenario::Scenario;
 use crate::syntax;
 use crate::syntax::ast::Unit;
 
@@ -33,6 +37,8 @@ pub struct SpecOptions {
     /// Expressions to check as invariants after those of the configuration, as with TLC's flag `-inv`. They can use
     /// every name of the root module.
     pub invariants: Vec<String>,
+    /// The crashes, layout and link capacities for the translation of the first MPCal model among the modules.
+    pub scenario: Scenario,
 }
 
 /// A TLA+ specification and its TLC configuration, parsed and resolved for the model checker.
@@ -60,6 +66,7 @@ pub struct SpecCompilation {
     spec: Option<Arc<Spec>>,
     check_deadlock: Option<bool>,
     has_mpcal_block: bool,
+    crash_count: u8,
 }
 
 impl SpecCompilation {
@@ -88,7 +95,19 @@ impl SpecCompilation {
             bundle.as_ref().and_then(|file| bundle::module(file, name)).filter(|_| library_module(name).is_none())
         };
         let reader: &ModuleReader<'_> = &|name| Ok(reader(name)?.or_else(|| bundled(name)));
-        let mut translator = Translator { reader, has_mpcal_block: false, failure: None };
+
+        let mut scenario = options.scenario.clone();
+        let annotated = || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
+        scenario.crashes = scenario.crashes.or_else(annotated);
+
+        let mut translator = Translator {
+            reader,
+            scenario,
+            crash_count: 0,
+            crash_variables: Vec::new(),
+            has_mpcal_block: false,
+            failure: None,
+        };
         let root = translator.translate(source);
         let mut sources = Sources::new(root.source.clone());
         let configuration = options.configuration.as_ref().and_then(|file| sources.add(bundle::configuration(file)));
@@ -101,10 +120,10 @@ impl SpecCompilation {
         let appendix = invariants::module(&options.invariants);
         let files = load(&root, appendix, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
         let check_deadlock = configuration.as_ref().and_then(|(configuration, _)| configuration.check_deadlock);
-        let Translator { has_mpcal_block, failure, .. } = translator;
+        let Translator { has_mpcal_block, failure, crash_count, crash_variables, .. } = translator;
         if let Some(failure) = failure {
             let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
-            return Self { sources, diagnostics, spec: None, check_deadlock, has_mpcal_block };
+            return Self { sources, diagnostics, spec: None, check_deadlock, has_mpcal_block, crash_count };
         }
         let algorithms = sources.files().filter(|file| syntax::has_plain_algorithm(file));
         algorithms.filter_map(syntax::stale_translation).for_each(|warning| out.push(warning));
@@ -116,7 +135,17 @@ impl SpecCompilation {
             .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
         let mut spec = spec.flatten();
         spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
-        Self { sources, diagnostics: out.sorted(), spec: spec.map(Arc::new), check_deadlock, has_mpcal_block }
+        if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
+            scenario::expose_crashes(spec, &crash_variables, options.scenario.nodes.is_some(), start, &mut out);
+        }
+        Self {
+            sources,
+            diagnostics: out.sorted(),
+            spec: spec.map(Arc::new),
+            check_deadlock,
+            has_mpcal_block,
+            crash_count,
+        }
     }
 
     /// Returns the evaluator's input, or `None` if there is an error or no configuration.
@@ -163,6 +192,12 @@ impl SpecCompilation {
         self.check_deadlock
     }
 
+    /// Returns the number of node crashes that a behaviour of the specification may have.
+    #[must_use]
+    pub fn crash_count(&self) -> u8 {
+        self.crash_count
+    }
+
     /// Returns `true` if the root module, or a module that it extends or instantiates, has an `--mpcal` block.
     #[must_use]
     pub fn has_mpcal_block(&self) -> bool {
@@ -173,12 +208,28 @@ impl SpecCompilation {
 /// The step that adds a TLA+ translation to each module that needs one.
 struct Translator<'r> {
     reader: &'r ModuleReader<'r>,
+    /// The scenario for the next MPCal model.
+    scenario: Scenario,
+    crash_count: u8,
+    /// The variables that the translation has added for its crashes.
+    crash_variables: Vec<Symbol>,
     has_mpcal_block: bool,
     /// The first compilation that failed to translate its module.
     failure: Option<Compilation>,
 }
 
 impl Translator<'_> {
+    /// Records the crashes of a translated model. Any further model is one that it refines, and gets none.
+    fn finish_scenario(&mut self, compilation: &Compilation) {
+        self.scenario = Scenario { crashes: Some(0), ..Scenario::default() };
+
+        if let Some((trees, Some(crashes))) = compilation.translated_trees(&mut Diagnostics::default()) {
+            let added = [Some(crashes.variables.left), crashes.variables.ended_calls, crashes.variables.rejoining];
+            self.crash_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).name).collect();
+            self.crash_count = crashes.count;
+        }
+    }
+
     fn translate(&mut self, source: Source) -> Translated {
         let is_mpcal = syntax::has_block(&source);
         self.has_mpcal_block |= is_mpcal;
@@ -188,8 +239,12 @@ impl Translator<'_> {
         }
         let options = Options { on_this_thread: true, ..Options::default() };
         let compilation = Compilation::with_reader(source.clone(), self.reader, options);
+        let compilation = if is_mpcal { compilation.with_scenario(self.scenario.clone()) } else { compilation };
         if let (Some(source), Some(definitions)) = (compilation.translated_source(), compilation.tla()) {
-            let needs_tlc = ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used));
+            if is_mpcal {
+                self.finish_scenario(&compilation);
+            }
+            let needs_tlc = ["Assert(", "PrintT(", ": ToString(self)"].iter().any(|used| definitions.contains(used));
             return Translated { source, has_algorithm, needs_tlc };
         }
         // A block without processes has no translation, but the rest of its module can still be used.

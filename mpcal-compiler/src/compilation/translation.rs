@@ -45,7 +45,14 @@ impl Compilation {
             }
             let block = self.files()?.0.block.span;
             portability::warn_for_pcal_trans(self.sources.model(), block, self.pluscal()?, out);
-            region::replace_region(self.sources.model(), region::PLUSCAL, block, self.pluscal()?, out)
+            let text = region::replace_region(self.sources.model(), region::PLUSCAL, block, self.pluscal()?, out)?;
+            let text = region::without_wrapper(text);
+
+            let (trees, Some(crashes)) = self.translated_trees(out)? else { return Some(text) };
+            let (file, modules) = self.files()?;
+            self.check_view(out);
+            let wrapper = crate::back::tla::wrapper(&self.sources, file, modules, &trees, &crashes, out)?;
+            region::with_wrapper(text, &wrapper)
         };
         self.memoize(&self.rewritten, find).ok().map(String::as_str)
     }
@@ -62,7 +69,12 @@ impl Compilation {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
             portability::warn_module_name(self.sources.model(), &file.module, out);
-            crate::back::tla::translate(&self.sources, file, modules, self.normal_with_environment()?, out)
+
+            let (trees, crashes) = self.translated_trees(out)?;
+            if crashes.is_some() {
+                self.check_view(out);
+            }
+            crate::back::tla::translate(&self.sources, file, modules, &trees, crashes.as_ref(), out)
         };
         self.memoize(&self.tla, find).ok()
     }
@@ -75,6 +87,7 @@ impl Compilation {
             let block = self.files()?.0.block.span;
             let checksum = crate::syntax::checksum_comment(self.sources.model()).unwrap_or_default();
             region::replace_region(self.sources.model(), region::TLA, block, &(checksum + self.tla()?), out)
+                .map(region::without_wrapper)
         };
         self.memoize(&self.rewritten_tla, find).ok().map(String::as_str)
     }
@@ -156,7 +169,7 @@ impl Compilation {
             let block = file.block.span;
             region::replace_region(self.sources.model(), region::PLUSCAL, block, &translation.text, &mut out)
         });
-        let text = text.filter(|_| !out.has_errors());
+        let text = text.filter(|_| !out.has_errors()).map(region::without_wrapper);
         text.map(|text| TraceSpecification { text, mapped })
             .ok_or_else(|| "the model cannot be translated to PlusCal for trace validation".to_owned())
     }
@@ -166,7 +179,8 @@ impl Compilation {
     pub fn origins(&self) -> Option<&Origins> {
         let find = |out: &mut Diagnostics| {
             let (file, modules) = self.files()?;
-            let Trees { model, normal } = self.normal_with_environment()?;
+            let (trees, _) = self.translated_trees(out)?;
+            let Trees { model, normal } = &*trees;
             pluscal::origins(&self.sources, file, modules, model, normal, out)
         };
         self.memoize(&self.origins, find).ok()
@@ -198,7 +212,8 @@ impl Compilation {
 
     fn translate(&self, out: &mut Diagnostics) -> Option<String> {
         let (file, modules) = self.files()?;
-        let translation = self.translate_trees(file, modules, self.normal_with_environment()?, out)?;
+        let (trees, _) = self.translated_trees(out)?;
+        let translation = self.translate_trees(file, modules, &trees, out)?;
         portability::warn_module_name(self.sources.model(), &file.module, out);
         // Afterwards, no name has two meanings in the module.
         translation.check_names(out);

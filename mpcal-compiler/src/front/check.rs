@@ -18,10 +18,13 @@ mod procedure_set;
 mod ref_mismatch;
 mod seam;
 mod standard_mapping;
+mod unchecked_crash;
 mod yield_paths;
 
 pub(crate) use impossible_label::warn_impossible_labels;
+pub(crate) use link_across_crash::warn_repeated_messages;
 pub(crate) use old_value::warn_old_values;
+pub(crate) use unchecked_crash::warn_unchecked_crashes;
 
 use crate::base::diagnostic::Diagnostics;
 use crate::ir::resolved::{Model, Stmt, StmtKind};

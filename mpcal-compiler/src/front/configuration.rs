@@ -101,6 +101,15 @@ impl Configuration {
         self.named.push(SectionEntry { keyword: "INVARIANT", section, name, span });
     }
 
+    /// Sets the entry `name = value`. Returns `false`, and changes nothing, if a configuration cannot express `value`.
+    #[doc(hidden)]
+    pub fn set_value(&mut self, name: &str, value: &Value) -> bool {
+        let Some(by) = literal_of(value).map(ConfiguredValue::Value) else { return false };
+        self.overrides.retain(|one| one.name != name);
+        self.overrides.push(Override { name: name.into(), module: None, by, span: Span::default() });
+        true
+    }
+
     /// Returns the names and values of the entries `name = value`.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.overrides.iter().filter_map(|one| Some((one.name.to_string(), value(one.value()?))))
@@ -116,6 +125,18 @@ pub(crate) fn value(literal: &Literal) -> Value {
         Literal::Model(name) => Value::Model((&**name).into()),
         Literal::Set(items) => Value::Set(items.iter().map(value).collect()),
     }
+}
+
+#[cfg(feature = "interpret")]
+fn literal_of(value: &Value) -> Option<Literal> {
+    Some(match value {
+        Value::Bool(truth) => Literal::Bool(*truth),
+        Value::Int(number) => Literal::Int(*number),
+        Value::Str(text) => Literal::Str(text.as_str().into()),
+        Value::Model(name) => Literal::Model(name.as_str().into()),
+        Value::Set(items) => Literal::Set(items.iter().map(literal_of).collect::<Option<_>>()?),
+        Value::Seq(_) | Value::Function(_) => return None,
+    })
 }
 
 impl Override {

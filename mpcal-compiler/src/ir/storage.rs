@@ -4,11 +4,12 @@
 //! the translations and the crash warnings all read this description. Plain processes model the environment, so they
 //! have no node and never crash.
 
+pub(crate) mod claims;
 pub(crate) mod uses;
 
 use self::uses::Access;
 use super::normal::Normal;
-use super::resolved::{Argument, Expr, Model, Process, Standard, VariableId, VariableKind};
+use super::resolved::{Argument, Expr, MappingMacroId, Model, Process, Standard, VariableId, VariableKind};
 
 /// The guarantee that a link's mailboxes give across a crash.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -54,6 +55,7 @@ pub(crate) struct ParameterStorage<'m> {
     pub(crate) global: Option<VariableId>,
     /// The number of `[_]` of the parameter.
     pub(crate) index_count: usize,
+    pub(crate) mapping: Option<MappingMacroId>,
     pub(crate) backing: Backing,
     pub(crate) accesses: Vec<Access<'m>>,
 }
@@ -92,7 +94,7 @@ impl<'m> ProcessStorage<'m> {
             };
 
             let accesses = uses::accesses(model, normal, process.archetype, parameter);
-            parameters.push(ParameterStorage { parameter, global, index_count, backing, accesses });
+            parameters.push(ParameterStorage { parameter, global, index_count, mapping: *mapping, backing, accesses });
         }
 
         Self {
@@ -101,6 +103,24 @@ impl<'m> ProcessStorage<'m> {
             durable_locals: archetype.locals.iter().copied().filter(|local| is_durable(*local)).collect(),
             fixed: uses::fixed_variables(model, normal, process.archetype),
             parameters,
+        }
+    }
+
+    /// Returns the storage of each process declaration that instantiates an archetype.
+    pub(crate) fn of_instances(model: &'m Model, normal: &'m Normal) -> Vec<Self> {
+        let instances = model.processes.iter().filter(|process| model.is_instance(process));
+        instances.map(|process| Self::new(model, normal, process)).collect()
+    }
+
+    /// Returns `true` if a crash resets `variable`, which is a local variable or a parameter with an expression as its
+    /// argument.
+    pub(crate) fn loses(&self, variable: VariableId) -> bool {
+        match self.parameter(variable).map(|parameter| parameter.backing) {
+            None => !self.is_durable && !self.durable_locals.contains(&variable),
+            Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
+            Some(Backing::Standard(Standard::Call)) => !self.recovers(),
+            Some(Backing::Standard(standard)) => Delivery::of(standard).is_some_and(|own| own != Delivery::Durable),
+            Some(Backing::Log | Backing::Custom) => false,
         }
     }
 

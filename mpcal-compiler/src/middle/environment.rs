@@ -20,10 +20,12 @@ mod held;
 mod one_step;
 mod rejection;
 mod resources;
+mod scenario;
 mod slice;
 mod split;
 
 pub(crate) use one_step::warn_answers_in_one_step;
+pub(crate) use scenario::apply_scenario;
 
 use self::builder::Builder;
 use self::held::HeldAnswers;

@@ -108,6 +108,10 @@ fn is_word(c: char) -> bool {
 pub(crate) const BEGIN_TRANSLATION: &str = "\\* BEGIN TRANSLATION";
 /// The marker that ends the TLA+ translation that `pcal.trans` writes.
 pub(crate) const END_TRANSLATION: &str = "\\* END TRANSLATION";
+/// The line that starts the generated text around a TLA+ translation, which adds crashes to it.
+pub(crate) const BEGIN_WRAPPER: &str = "\\* BEGIN GENERATED CRASHES";
+/// The line that ends that text.
+pub(crate) const END_WRAPPER: &str = "\\* END GENERATED CRASHES";
 
 /// Returns `true` if `text` starts with the marker comment `marker`, such as `\* BEGIN TRANSLATION`. As in
 /// `pcal.trans`, the comment may have extra stars: `\*** BEGIN TRANSLATION` also matches.
@@ -231,7 +235,9 @@ impl<'s> Lexer<'s, '_> {
                     warn_stray_return(self.source.span(self.at + at..self.at + line.len()), self.out);
                 }
                 if skips_translation && is_marker(line, BEGIN_TRANSLATION) {
-                    self.skip_translation();
+                    self.skip_translation(END_TRANSLATION);
+                } else if skips_translation && is_marker(line, BEGIN_WRAPPER) {
+                    self.skip_translation(END_WRAPPER);
                 } else {
                     self.advance(length);
                 }
@@ -297,11 +303,11 @@ impl<'s> Lexer<'s, '_> {
     }
 
     /// Skips the TLA+ translation, which belongs to `pcal.trans` and is not part of the model.
-    fn skip_translation(&mut self) {
+    fn skip_translation(&mut self, end: &str) {
         let rest = self.rest();
         let line_from = |at: usize| rest[at..].find('\n').map_or(rest.len(), |n| at + n);
         // Without an end marker there is no translation yet, so only the begin marker's line is skipped.
-        self.advance(line_from(markers(rest, END_TRANSLATION).next().unwrap_or(0)));
+        self.advance(line_from(markers(rest, end).next().unwrap_or(0)));
     }
 
     fn string(&mut self, until: LexerStop) {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
-use crate::syntax::lex::{markers, BEGIN_TRANSLATION, END_TRANSLATION};
+use crate::syntax::lex::{markers, BEGIN_TRANSLATION, BEGIN_WRAPPER, END_TRANSLATION, END_WRAPPER};
 
 /// The comment that marks a module written by `mpcal-build tla`.
 pub(crate) const GENERATED: &str = "\\* Written by `mpcal-build tla`";
@@ -24,6 +24,9 @@ pub(crate) const PLUSCAL: Region =
 
 /// The region for the TLA+ translation, which has the same markers as `pcal.trans` uses.
 pub(crate) const TLA: Region = Region { begin: BEGIN_TRANSLATION, end: END_TRANSLATION };
+
+/// The region around the [`TLA`] region that adds crashes to the output of `pcal.trans`.
+const WRAPPER: Region = Region { begin: BEGIN_WRAPPER, end: END_WRAPPER };
 
 /// Returns the text of the file with `translation` between the markers of `region`.
 ///
@@ -70,6 +73,45 @@ pub(crate) fn replace_region(
         TLA => format!("{}{with_markers}{}", &text[..begin], &text[after_end..]),
         _ => format!("{}{body}{}", &text[..after_begin], &text[end_line..]),
     })
+}
+
+/// Returns `text` with `before` and `after` around its [`TLA`] region, which is added if it is missing.
+///
+/// Returns `None` if `text` has neither that region nor a [`PLUSCAL`] region inside a comment.
+pub(crate) fn with_wrapper(mut text: String, [before, after]: &[String; 2]) -> Option<String> {
+    let source = Source::new("", &*text);
+    let (lines, translation) = match region_lines(&source, TLA) {
+        Some(lines) => (lines.clone(), text[lines].to_owned()),
+        None => {
+            let at = line_after_comment(&source, source.span(find_region(&source, PLUSCAL)?))?;
+            (at..at, format!("{}\n{}\n", TLA.begin, TLA.end))
+        }
+    };
+
+    let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let wrapped = format!("{}\n{before}{translation}{after}{}", WRAPPER.begin, WRAPPER.end);
+    text.replace_range(lines, &wrapped.lines().flat_map(|line| [line, newline]).collect::<String>());
+    Some(text)
+}
+
+/// Undoes [`with_wrapper`].
+pub(crate) fn without_wrapper(mut text: String) -> String {
+    if !text.contains(WRAPPER.begin) {
+        return text;
+    }
+
+    let source = Source::new("", &*text);
+    if let Some(outer) = region_lines(&source, WRAPPER) {
+        let inner = region_lines(&source, TLA).filter(|inner| outer.contains(&inner.start));
+        text.replace_range(outer, &source.text[inner.unwrap_or_default()]);
+    }
+    text
+}
+
+/// Returns the byte range of `region`, up to the end of the line with its end marker.
+fn region_lines(source: &Source, region: Region) -> Option<Range<usize>> {
+    let Range { start, end } = find_region(source, region)?;
+    Some(start..source.text[end..].find('\n').map_or(source.text.len(), |length| end + length + 1))
 }
 
 /// Returns the byte offset of the first line after the `(* … *)` comment that encloses the MPCal block `block`.

@@ -10,6 +10,7 @@ use super::merge::is_name_or_literal;
 use crate::base::source::Span;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
+use crate::ir::scenario::ACCESS_KEY;
 use crate::middle::normalize::is_stable;
 
 /// The way to translate the `yield` statements of a mapping macro when the macro is expanded at a read or write.
@@ -67,6 +68,12 @@ impl Instantiation<'_, '_, '_> {
             ExprKind::MappedVariable => {
                 let indices = self.indices.clone();
                 *e = self.cx.indexed_variable(self.target, &indices, e.span);
+            }
+            ExprKind::Opaque(_, ACCESS_KEY) => {
+                let model = &mut self.cx.lowered.model;
+                let prefix = [ExprKind::Str(model.variable(self.target).name), ExprKind::SelfId];
+                let prefix = prefix.map(|kind| model.expr(kind, e.span));
+                e.kind = ExprKind::Tuple([&prefix[..], &self.indices].concat());
             }
             ExprKind::MappedValue => {
                 if let Some(value) = &self.value {

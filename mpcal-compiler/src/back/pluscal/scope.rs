@@ -137,9 +137,10 @@ impl FileScope {
     /// Fills `words` and `strings` from the text of the model's file. The generated PlusCal and TLA+ translations in
     /// that file are skipped.
     fn read_words(&mut self, source: &Source) {
-        let ends = markers(&source.text, END_TRANSLATION).next().is_some();
+        let unwrapped = crate::syntax::region::without_wrapper(source.text.clone());
+        let ends = markers(&unwrapped, END_TRANSLATION).next().is_some();
         let (mut in_tla, mut in_pluscal) = (false, false);
-        for line in source.text.lines() {
+        for line in unwrapped.lines() {
             let text = line.trim_start();
             in_tla |= ends && is_marker(text, BEGIN_TRANSLATION);
             in_pluscal |= is_marker(text, "\\* BEGIN PLUSCAL TRANSLATION");

@@ -13,7 +13,7 @@ use crate::ir::resolved::{
 };
 
 /// Returns the constants that a production node may evaluate. All other constants are *checker-only*.
-pub(super) fn used_constants(model: &Model, normal: &Normal) -> BTreeSet<ConstantId> {
+pub(crate) fn used_constants(model: &Model, normal: &Normal) -> BTreeSet<ConstantId> {
     constants_of(model, [roots(model, normal), super::deployment::domains(model, normal)].concat())
 }
 

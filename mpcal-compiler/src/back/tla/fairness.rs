@@ -15,7 +15,7 @@ impl Translator<'_> {
     /// Returns the definition of `Spec`, followed by that of `Termination` if the algorithm may terminate.
     ///
     /// `is_fair` adds weak fairness of `Next` as a whole.
-    pub(super) fn specification(&self, is_fair: bool) -> MappedText {
+    pub(super) fn specification(&self, is_fair: bool, node_fairness: Vec<TlaFormula>) -> MappedText {
         let mut all = vec![TlaFormula::plain("Init".to_owned()), TlaFormula::plain("[][Next]_vars".to_owned())];
         all.extend(is_fair.then(|| TlaFormula::plain("WF_vars(Next)".to_owned())));
         for process in self.lowered.processes.iter().filter(|_| !self.is_uniprocess) {
@@ -46,6 +46,7 @@ impl Translator<'_> {
                 Initial::Value(_) | Initial::None => all.extend(fair),
             }
         }
+        all.extend(node_fairness);
         let mut text = definition("Spec", &TlaFormula::And(all));
         if self.may_terminate() {
             text.append(definition("Termination", &TlaFormula::plain(format!("<>({})", self.all_done()))));

@@ -4,7 +4,10 @@
 
 use super::each_stmt;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::ir::resolved::{Model, Standard, Stmt, StmtKind};
+use crate::base::source::Span;
+use crate::ir::normal::Normal;
+use crate::ir::resolved::{Model, Process, Standard, Stmt, StmtKind};
+use crate::ir::storage::{Delivery, ProcessStorage};
 use crate::syntax::ast::RESTART;
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
@@ -12,11 +15,7 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         return;
     }
     for process in &model.processes {
-        let mut restart = None;
-        each_stmt(&model.archetypes[process.archetype.index()].body, &mut |s| {
-            restart = restart.or(is_restart(s).then_some(s.span));
-        });
-        let Some(restart) = restart else { continue };
+        let Some(restart) = first_restart(model, process) else { continue };
         for m in process.mappings.iter().flatten().map(|m| &model.mapping_macros[m.index()]) {
             if matches!(m.standard, Some(Standard::ReliableLink | Standard::BoundedLink)) {
                 out.push(
@@ -28,6 +27,35 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
             }
         }
     }
+}
+
+/// Warns of each reliable link from which a process receives. The crash action loses its messages, but repeats none.
+pub(crate) fn warn_repeated_messages(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+    let instances = ProcessStorage::of_instances(model, normal);
+    let unreported = instances.iter().filter(|storage| first_restart(model, storage.process).is_none());
+    let parameters = unreported.flat_map(|storage| &storage.parameters);
+    let inboxes = parameters.filter(|own| own.delivery() == Some(Delivery::Reliable) && own.is_read());
+
+    for link in inboxes.filter_map(|inbox| inbox.mapping).map(|id| &model.mapping_macros[id.index()]) {
+        out.push(
+            Diagnostic::warning(
+                "link-across-crash",
+                link.span,
+                format!("`{}` may repeat messages after a crash", link.name),
+            )
+            .because("the sender repeats what the crashed receiver had not acknowledged, which is not checked")
+            .help("use `DurableLink`, or use `LossyLink` and retransmit"),
+        );
+    }
+}
+
+/// Returns the location of the first `restart()` of `process`.
+pub(super) fn first_restart(model: &Model, process: &Process) -> Option<Span> {
+    let mut restart = None;
+    each_stmt(&model.archetypes[process.archetype.index()].body, &mut |s| {
+        restart = restart.or(is_restart(s).then_some(s.span));
+    });
+    restart
 }
 
 /// Returns `true` if `s` is the expansion of `restart()`: a block that ends in a `goto` with the block's own location.

@@ -72,7 +72,7 @@ pub(crate) fn fixed_variables(model: &Model, normal: &Normal, archetype: Archety
 }
 
 /// Returns the variables that `body` assigns or passes by reference.
-fn changed_variables(model: &Model, body: &Body) -> HashSet<VariableId> {
+pub(crate) fn changed_variables(model: &Model, body: &Body) -> HashSet<VariableId> {
     let mut changed = HashSet::new();
     for section in &body.sections {
         section.block.each_step(&mut |step| {

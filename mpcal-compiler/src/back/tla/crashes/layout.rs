@@ -1,0 +1,99 @@
+//! The definitions of the nodes, and of the parts of variables that each node stores.
+//!
+//! They are TLA+ expressions over the model's constants, so one translation serves every configuration. A part is
+//! written `<<"x">>` for a whole variable, and `<<"x", i>>` for an entry or an inbox.
+
+use super::{union, union_over, CrashPrinter, Instance};
+use crate::back::pluscal::pretty::{conditional, group, hang, list, FILL, LINE};
+use crate::ir::storage::claims::{Claim, Part};
+
+impl CrashPrinter<'_> {
+    /// Defines `NodeLayout`, the set of nodes, and `NodeStores(node)`.
+    pub(super) fn define_layout(&mut self) {
+        let [processes, stores, layout, node] =
+            ["NodeProcesses", "NodeStores", "NodeLayout", "node"].map(|wanted| self.name(wanted));
+
+        let ids = union(self.instances.iter().map(|instance| instance.ids.clone()));
+        self.define("The processes that run on nodes.", &processes, ids);
+
+        let parts = self.claimed_parts(|claim| claim.is_written);
+        self.define("The variables, entries and inboxes that a node changes.", &format!("{stores}({node})"), parts);
+
+        let nodes = match self.crashes.nodes {
+            // TLA+ has no literal for a model value, so the ids are selected by their text.
+            Some(nodes) => list(nodes.iter().map(|ids| {
+                let quoted = ids.iter().map(|id| format!("\"{}\"", id.replace('\\', "\\\\").replace('"', "\\\"")));
+                format!("{{self \\in {processes} : ToString(self) \\in {{{}}}}}", list(quoted))
+            })),
+            None => format!("{}({{self}}) : self \\in {processes}", self.define_closure()),
+        };
+        self.define("The nodes, each as the set of its processes.", &layout, format!("{{{nodes}}}"));
+    }
+
+    /// Defines the operator that extends a set of processes to the smallest node with them, and returns its name.
+    fn define_closure(&mut self) -> String {
+        let [processes, stores, uses, shares, closure] =
+            ["NodeProcesses", "NodeStores", "NodeUses", "NodeShares", "NodeOf"].map(|wanted| self.name(wanted));
+        let [node, peer, stored, used, tied] =
+            ["node", "peer", "stored", "used", "tied"].map(|wanted| self.name(wanted));
+
+        let parts = self.claimed_parts(|_| true);
+        self.define("The parts that a node changes or reads.", &format!("{uses}({node})"), parts);
+
+        let overlap = hang(
+            &format!("\\E {stored} \\in {stores}({node}), {used} \\in {uses}({peer}) :"),
+            &format!("{stored} = {used} \\/ {stored} = <<{used}[1]>> \\/ {used} = <<{stored}[1]>>"),
+        );
+        self.define("One node changes a part that another uses.", &format!("{shares}({node}, {peer})"), overlap);
+
+        let is_tied = format!("{shares}({node}, {{self}}) \\/ {shares}({{self}}, {node})");
+        let body = group(format!(
+            "LET {tied} == {{self \\in {processes} \\ {node} :{FILL}{is_tied}}}{LINE}\
+             IN IF {tied} = {{}} THEN {node} ELSE {closure}({node} \\cup {tied})"
+        ));
+        let head = format!("RECURSIVE {closure}(_)\n{closure}({node})");
+        self.define("The smallest node that has the given processes.", &head, body);
+        closure
+    }
+
+    /// Returns the set of the parts on which the node has a claim that `is_wanted` accepts.
+    fn claimed_parts(&mut self, is_wanted: fn(&Claim<'_, '_>) -> bool) -> String {
+        let mut sets = Vec::new();
+        for instance in self.instances {
+            let claims = instance.storage.claims(&self.crashes.storage);
+            let own: Vec<_> = claims.into_iter().filter(is_wanted).map(|claim| self.parts(instance, &claim)).collect();
+
+            if !own.is_empty() {
+                sets.push(union_over(&union(own), &format!("self \\in {}", self.on_node([instance]))));
+            }
+        }
+        union(sets)
+    }
+
+    /// Returns the set of the parts that `claim` covers for the process `self`.
+    fn parts(&mut self, instance: &Instance<'_>, claim: &Claim<'_, '_>) -> String {
+        let variable = self.variable(claim.global);
+        let name = format!("\"{variable}\"");
+
+        match &claim.part {
+            Part::Whole | Part::OwnInboxes { index_count: 0, .. } => format!("{{<<{name}>>}}"),
+            Part::Entries(keys) => {
+                let mut parts = Vec::new();
+                for key in keys {
+                    let indices = key.iter().map(|index| self.at_start(index, Some(instance)).text);
+                    let part = format!("<<{name}, {}>>", list(indices));
+                    if !parts.contains(&part) {
+                        parts.push(part);
+                    }
+                }
+                format!("{{{}}}", list(parts))
+            }
+            Part::OwnInboxes { index_count, has_tuple_keys } => {
+                let link = self.initial_value(claim.global).unwrap_or(variable);
+                let inboxes = self.entries(&link, *index_count);
+                let is_own = format!("{}{} = self", inboxes.indices[0], if *has_tuple_keys { "[1]" } else { "" });
+                inboxes.union(conditional(&[(is_own, format!("{{{}}}", inboxes.key(&name)))], "{}"))
+            }
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! The lint `unchecked-crash`: a model is meant to survive crashes, but its check leaves some of them out.
+//!
+//! It compares the crash branches of each instance with what a real crash of its node loses. It does not run on a model
+//! whose translation has the crash action.
+
+use std::collections::{BTreeSet, HashSet};
+
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::base::source::Span;
+use crate::base::symbol::Symbol;
+use crate::ir::normal::{Block, End, Jump, Normal, Section, Step};
+use crate::ir::resolved::{Expr, ExprKind, Model, Standard, VariableId};
+use crate::ir::storage::{uses, Backing, Delivery, ParameterStorage, ProcessStorage};
+
+/// Warns of each crash that changes a process's state and that no crash branch models.
+pub(crate) fn warn_unchecked_crashes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+    let all = ProcessStorage::of_instances(model, normal);
+    if !all.iter().any(ProcessStorage::recovers) {
+        return;
+    }
+
+    for storage in &all {
+        let sections = &normal.archetypes[storage.process.archetype.index()].sections;
+        let lint = Lint { model, normal, storage, sections };
+        if !storage.is_durable {
+            lint.check_labels(out);
+            lint.check_termination(out);
+        }
+        for parameter in &storage.parameters {
+            lint.check_variable(parameter, &all, out);
+            lint.check_link(parameter, out);
+        }
+    }
+}
+
+fn warning(span: Span, message: String, alternative: &str) -> Diagnostic {
+    Diagnostic::warning("unchecked-crash", span, message).help(format!(
+        "add the comment `\\* @crashes: 1;` to the configuration, so that `verify` runs with `--crashes 1`,\nor {alternative}"
+    ))
+}
+
+/// The check of one instance.
+struct Lint<'a> {
+    model: &'a Model,
+    normal: &'a Normal,
+    storage: &'a ProcessStorage<'a>,
+    sections: &'a [Section],
+}
+
+impl Lint<'_> {
+    /// Reports the labels at which a crash loses the label or a local variable.
+    fn check_labels(&self, out: &mut Diagnostics) {
+        let archetype = self.storage.process.archetype.index();
+        let mut lost = uses::changed_variables(self.model, &self.normal.archetypes[archetype]);
+        lost.retain(|variable| self.storage.parameter(*variable).is_none() && self.storage.loses(*variable));
+
+        // At the first label, a process has nothing to lose unless it comes back with changed variables.
+        let Some(first) = self.sections.first() else { return };
+        let is_start_affected = !lost.is_empty() && self.jumps_to(&Jump::Label(first.label)).is_some();
+        let own = self.sections.iter().skip(usize::from(!is_start_affected));
+        let mut missing = own.filter(|section| !self.has_branch(section, &lost)).chain(self.called_sections());
+
+        let Some(section) = missing.next() else { return };
+        let name = self.model.archetypes[archetype].name;
+        let message = format!("a restart of `{name}` at `{}` is not checked", section.label);
+        let diagnostic =
+            warning(section.span, message, "give each label the branch `or { await crash; restart(); }`").because(
+                format!("a node that crashes here starts again at `{}`, with only its durable state", first.label),
+            );
+        out.push(missing.fold(diagnostic, |diagnostic, other| diagnostic.and(other.span, "also here")));
+    }
+
+    fn check_termination(&self, out: &mut Diagnostics) {
+        let Some(last) = self.jumps_to(&Jump::Done) else { return };
+        let archetype = &self.model.archetypes[self.storage.process.archetype.index()];
+
+        let message = format!("a restart of `{}` after `Done` is not checked", archetype.name);
+        out.push(
+            warning(last.span, message, "mark the archetype `@durable`")
+                .because("the process can terminate in this step, and runs again if its node restarts"),
+        );
+    }
+
+    /// Reports a volatile plain variable that a crash resets and a crash branch does not.
+    fn check_variable(&self, parameter: &ParameterStorage<'_>, all: &[ProcessStorage<'_>], out: &mut Diagnostics) {
+        let is_read = match parameter.global {
+            Some(global) => ProcessStorage::parameters_over(all, global).any(ParameterStorage::is_read),
+            None => parameter.is_read(),
+        };
+        if parameter.backing != Backing::Memory || !parameter.is_written() || !is_read {
+            return;
+        }
+
+        // `restart()` resets the entry at `self`, and has a warning of its own for a variable without an index.
+        let mut writes = parameter.accesses.iter().filter(|access| access.is_write);
+        let is_own = writes.all(|access| access.indices.iter().all(|index| matches!(index.kind, ExprKind::SelfId)));
+        let is_reported = parameter.index_count == 0 && self.calls_restart();
+        let lost = HashSet::from_iter((!is_reported).then_some(parameter.parameter));
+        let has_no_branch = self.storage.is_durable
+            && (self.jumps_to(&Jump::Done).is_some() || self.called_sections().next().is_some());
+        if is_own && !has_no_branch && self.sections.iter().all(|section| self.has_branch(section, &lost)) {
+            return;
+        }
+
+        let variable = self.model.variable(parameter.global.unwrap_or(parameter.parameter));
+        let message = format!("the loss of `{}` in a crash is not checked", variable.name);
+        let reason =
+            if is_own { "a crash resets this variable" } else { "a crash resets more than the entry at `self`" };
+        out.push(warning(variable.span, message, "store the value in a `@durable` variable").because(reason));
+    }
+
+    /// Reports a reliable link of a process that recovers, unless `link-across-crash` does.
+    fn check_link(&self, parameter: &ParameterStorage<'_>, out: &mut Diagnostics) {
+        let Some(mapping) = parameter.mapping.map(|id| &self.model.mapping_macros[id.index()]) else { return };
+        if parameter.delivery() == Some(Delivery::Reliable) && self.storage.recovers() && !self.calls_restart() {
+            let message = format!("the messages that `{}` loses in a crash are not checked", mapping.name);
+            out.push(warning(mapping.span, message, "use `DurableLink`").because("this link is not durable"));
+        }
+    }
+
+    fn calls_restart(&self) -> bool {
+        super::link_across_crash::first_restart(self.model, self.storage.process).is_some()
+    }
+
+    /// Returns `true` if `section` has, in every state, a crash branch that restarts the process and resets `lost`.
+    fn has_branch(&self, section: &Section, lost: &HashSet<VariableId>) -> bool {
+        let target = if self.storage.is_durable { section.label } else { self.sections[0].label };
+        self.offers_crash(&section.block, target, lost)
+    }
+
+    fn offers_crash(&self, block: &Block, target: Symbol, lost: &HashSet<VariableId>) -> bool {
+        let backing = |id| self.storage.parameter(id).map(|parameter| parameter.backing);
+        let is_pure = |step: &Step| {
+            matches!(step, Step::Let { .. })
+                || matches!(step, Step::Read { parameter, .. } if matches!(backing(*parameter), Some(Backing::Memory | Backing::Log)))
+        };
+        let offers = |inner: &Block| self.offers_crash(inner, target, lost);
+        let steps = &block.steps[block.steps.iter().take_while(|step| is_pure(step)).count()..];
+
+        match (steps, &block.end) {
+            ([], End::Either(arms)) => arms.iter().any(offers),
+            ([], End::If(..)) => live_blocks(&block.end).into_iter().all(offers),
+            ([Step::Read { bound, parameter, .. }, rest @ ..], end)
+                if backing(*parameter) == Some(Backing::Standard(Standard::Crash)) =>
+            {
+                let is_answer = |e: &Expr| matches!(e.kind, ExprKind::Bound(read) if read == *bound);
+                match (rest, end) {
+                    ([Step::Await(guard), rest @ ..], end) => is_answer(guard) && restarts(rest, end, target, lost),
+                    ([], End::If(guard, then, _)) => is_answer(guard) && restarts(&then.steps, &then.end, target, lost),
+                    _ => false,
+                }
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the last section of the archetype that can jump to `target`.
+    fn jumps_to(&self, target: &Jump) -> Option<&Section> {
+        fn reaches(block: &Block, target: &Jump) -> bool {
+            matches!(&block.end, End::Goto(jump) | End::Call(_, _, Some(jump)) if jump == target)
+                || live_blocks(&block.end).into_iter().any(|inner| reaches(inner, target))
+        }
+        self.sections.iter().rfind(|section| reaches(&section.block, target))
+    }
+
+    /// Returns the first section of each procedure that the archetype calls. A procedure cannot restart its process.
+    fn called_sections(&self) -> impl Iterator<Item = &Section> {
+        let mut called = BTreeSet::new();
+        for section in self.sections {
+            section.block.each(&mut |block| {
+                if let End::Call(procedure, ..) = block.end {
+                    called.insert(procedure.index());
+                }
+            });
+        }
+        called.into_iter().filter_map(|procedure| self.normal.procedures[procedure].sections.first())
+    }
+}
+
+/// Returns the branches of `end`, without the exit of a `while (TRUE)`.
+fn live_blocks(end: &End) -> Vec<&Block> {
+    if let End::If(Expr { kind: ExprKind::Bool(true), .. }, body, _) = end {
+        return vec![body];
+    }
+    end.blocks()
+}
+
+/// Returns `true` if `steps` have no guard and assign all of `lost`, and `end` jumps to `target`.
+fn restarts(steps: &[Step], end: &End, target: Symbol, lost: &HashSet<VariableId>) -> bool {
+    let is_assigned = |id: &VariableId| {
+        steps.iter().any(|step| {
+            matches!(step, Step::Assign { variable, .. } | Step::Write { parameter: variable, .. } if variable == id)
+        })
+    };
+
+    matches!(end, End::Goto(Jump::Label(label)) if *label == target)
+        && !steps.iter().any(|step| matches!(step, Step::Await(_)))
+        && lost.iter().all(is_assigned)
+}

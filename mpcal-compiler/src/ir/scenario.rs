@@ -1,0 +1,47 @@
+//! [`Scenario`], the conditions of a deployment that a translation adds to its model.
+
+use std::collections::BTreeMap;
+
+use super::resolved::VariableId;
+
+/// The conditions under which a model is checked: the crashes of its nodes, their layout, and the limits of its links.
+///
+/// A scenario affects only the PlusCal and TLA+ translations, and hence a `SpecCompilation`.
+///
+/// # Examples
+///
+/// ```
+/// use mpcal_compiler::{Compilation, Options, Scenario, Source};
+///
+/// let model = "--mpcal M { archetype A() { a: skip; } process (p = 1) == instance A(); }";
+/// let mut scenario = Scenario::default();
+/// scenario.crashes = Some(1);
+///
+/// let compilation = Compilation::new(Source::new("m.tla", model), &|_| None, Options::default());
+/// assert!(compilation.with_scenario(scenario).tla().unwrap().contains("NodeCrash(node)"));
+/// ```
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Scenario {
+    /// The maximum number of crashes in a behaviour. `None` stands for the `@crashes` annotation of the configuration
+    /// or the model, and otherwise for 0.
+    pub crashes: Option<u8>,
+    /// The process ids on each node, as `ToString` prints them. `None` stands for the default layout.
+    pub nodes: Option<Vec<Vec<String>>>,
+    /// The number of messages that a link holds for each sender and receiver, by the name of the link's variable.
+    pub capacities: BTreeMap<String, usize>,
+}
+
+/// The global variables that a translation adds for crashes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CrashVariables {
+    /// The number of crashes that may still occur.
+    pub(crate) left: VariableId,
+    /// The [keys](ACCESS_KEY) of the logged calls that a crash has ended.
+    pub(crate) ended_calls: Option<VariableId>,
+    /// The restarted processes that failure detectors still suspect.
+    pub(crate) rejoining: Option<VariableId>,
+}
+
+/// The reason of the opaque expression that stands for `<<"variable", self, indices…>>` in a mapping macro.
+pub(crate) const ACCESS_KEY: &str = "the key of an access exists only in a translation";

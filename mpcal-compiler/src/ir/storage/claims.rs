@@ -1,0 +1,69 @@
+//! Claims: the parts of global variables that must be on a process's node.
+//!
+//! Two processes share a node if their claims overlap and one of them changes that part.
+
+use super::{Backing, ParameterStorage, ProcessStorage};
+use crate::ir::resolved::{Expr, ExprKind, VariableId};
+
+/// A process's use of a plain variable, or of the inboxes of a link.
+pub(crate) struct Claim<'s, 'm> {
+    pub(crate) global: VariableId,
+    pub(crate) part: Part<'s, 'm>,
+    /// `true` if the process changes the part. Reading an inbox changes it.
+    pub(crate) is_written: bool,
+}
+
+/// The part of a variable that a [`Claim`] covers.
+pub(crate) enum Part<'s, 'm> {
+    Whole,
+    /// The entries at these lists of fixed indices.
+    Entries(Vec<&'s [&'m Expr]>),
+    /// The inboxes whose first index is the process's id, or a tuple that starts with it.
+    OwnInboxes {
+        index_count: usize,
+        has_tuple_keys: bool,
+    },
+}
+
+impl<'m> ProcessStorage<'m> {
+    /// Returns the claims of the process. `all` is the storage of all instances.
+    ///
+    /// A variable that no instance writes has no claims, because each node has a copy of it.
+    pub(crate) fn claims<'s>(&'s self, all: &[Self]) -> Vec<Claim<'s, 'm>> {
+        let mut claims = Vec::new();
+        for parameter in &self.parameters {
+            let Some(global) = parameter.global else { continue };
+            let mut users = Self::parameters_over(all, global);
+            let entries = parameter.keys(&self.fixed).map(Part::Entries);
+
+            if parameter.delivery().is_some() {
+                let mut indices = users.flat_map(|user| &user.accesses).filter_map(|access| access.indices.first());
+                let has_tuple_keys = indices.any(|index| matches!(index.kind, ExprKind::Tuple(_)));
+                let own = Part::OwnInboxes { index_count: parameter.index_count, has_tuple_keys };
+                claims.push(Claim { global, part: entries.unwrap_or(own), is_written: true });
+            } else if parameter.is_plain() && users.any(|user| user.is_plain() && user.is_written()) {
+                claims.push(Claim { global, part: entries.unwrap_or(Part::Whole), is_written: parameter.is_written() });
+            }
+        }
+        claims
+    }
+
+    /// Returns the parameters to which any of the processes `all` passes `global`.
+    pub(crate) fn parameters_over(all: &[Self], global: VariableId) -> impl Iterator<Item = &ParameterStorage<'m>> {
+        all.iter().flat_map(|process| &process.parameters).filter(move |parameter| parameter.global == Some(global))
+    }
+}
+
+impl ParameterStorage<'_> {
+    fn is_plain(&self) -> bool {
+        matches!(self.backing, Backing::Memory | Backing::Log)
+    }
+
+    pub(crate) fn is_written(&self) -> bool {
+        self.accesses.iter().any(|access| access.is_write)
+    }
+
+    pub(crate) fn is_read(&self) -> bool {
+        self.accesses.iter().any(|access| !access.is_write)
+    }
+}
