@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 
 #[cfg(feature = "interpret")]
 use mpcal_compiler::eval::{self, Coverage, ExplorationSummary};
-use mpcal_compiler::{render, Compilation, Options, Rules, Source, Sources};
+use mpcal_compiler::{render, Compilation, Options, Rules, Scenario, Source, Sources};
 #[cfg(feature = "interpret")]
 use mpcal_values::Value;
 
@@ -98,6 +98,10 @@ pub struct Config {
     no_multiple_writes: bool,
     in_macro: bool,
     separate_tla: Option<String>,
+    pub(crate) scenario: Scenario,
+    /// The processes that the cluster file of `verify --cluster` puts on no node.
+    #[cfg(feature = "cli")]
+    pub(crate) unplaced: Vec<String>,
 }
 
 /// The output of a successful compilation.
@@ -167,6 +171,12 @@ impl Config {
     /// Generates `deployment()`, the wiring of the model's nodes, even if the model has no `import` and no `@durable`.
     pub fn deployment(&mut self, on: bool) -> &mut Self {
         self.deployment = on;
+        self
+    }
+
+    /// Lets nodes crash up to `count` times in the translations, like `--crashes`. The generated Rust does not change.
+    pub fn crashes(&mut self, count: u8) -> &mut Self {
+        self.scenario.crashes = Some(count);
         self
     }
 
@@ -240,7 +250,9 @@ impl Config {
             }
         };
         let reader = |module: &str| self.read_module(module, path.parent(), inputs);
-        Ok(Compilation::with_reader(model, &reader, self.options(configuration)).with_deployment(self.deployment))
+        Ok(Compilation::with_reader(model, &reader, self.options(configuration))
+            .with_scenario(self.scenario.clone())
+            .with_deployment(self.deployment))
     }
 
     /// Starts a compilation of a model whose source text is already in memory. The TLA+ modules that the model uses are
@@ -253,7 +265,9 @@ impl Config {
     ) -> Result<Compilation, Error> {
         let options = self.options(self.named_configuration(inputs)?);
         let reader = |module: &str| self.read_module(module, directory, inputs);
-        Ok(Compilation::with_reader(model, &reader, options).with_deployment(self.deployment))
+        Ok(Compilation::with_reader(model, &reader, options)
+            .with_scenario(self.scenario.clone())
+            .with_deployment(self.deployment))
     }
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.

@@ -12,6 +12,7 @@ mod cargo;
 mod check;
 mod compiled;
 mod convert;
+mod crashes;
 mod diff;
 mod explain;
 mod explain_trace;

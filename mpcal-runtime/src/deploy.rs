@@ -51,6 +51,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
+#[cfg(feature = "deploy")]
+#[doc(hidden)]
+pub use self::cluster::file::outline::ClusterOutline;
 pub use self::cluster::{Cluster, NodeSpec, ResourceSettings, Settings};
 pub use self::embedded::seam;
 use self::embedded::EmbeddedModel;

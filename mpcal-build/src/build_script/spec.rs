@@ -34,9 +34,10 @@ impl Config {
         self.spec_compilation_with(source, options)
     }
 
-    /// Parses and resolves `source` as a plain specification. This configuration's denied warnings replace those of
-    /// `options`.
+    /// Parses and resolves `source` as a plain specification. This configuration's denied warnings and scenario replace
+    /// those of `options`.
     pub(crate) fn spec_compilation_with(&self, source: Source, mut options: SpecOptions) -> SpecCompilation {
+        options.scenario.clone_from(&self.scenario);
         options.deny.clone_from(&self.deny);
         let (path, inputs) = (source.path.clone(), Inputs::default());
         let beside = Self { include: Vec::new(), ..self.clone() };

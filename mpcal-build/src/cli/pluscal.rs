@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::crashes::CrashFlag;
 use super::files::{apply_update, FileUpdate, Rewrite};
 use super::{report, Exit, MessageFormat};
 use crate::Config;
@@ -29,11 +30,14 @@ pub(super) struct Pluscal {
     #[arg(required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]
+    crashes: CrashFlag,
+    #[command(flatten)]
     rewrite: Rewrite,
 }
 
 impl Pluscal {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+        let config = &self.crashes.apply(config);
         self.rewrite.for_each_file(&self.files, config, format, |file| self.translate_file(file, config, format))
     }
 

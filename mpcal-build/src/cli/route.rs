@@ -80,7 +80,17 @@ pub(super) fn route(
                 refusal = take_refusals(&compilation, &spec, config, &mut shown);
             }
             report::show(compilation.sources(), &shown, format);
-            if is_checkable {
+
+            let has_crashes = compilation.crash_count().is_some_and(|count| count > 0);
+            if let (Engine::Archetypes(flag), true) = (engine, has_crashes) {
+                report::note(format, &format!("`{flag}` leaves out the crashes that `@crashes` asks for"));
+            }
+
+            if is_checkable && is_automatic && has_crashes {
+                refusal = Some(Refusal("its nodes crash".to_owned()));
+            } else if is_checkable && !config.scenario.capacities.is_empty() {
+                refusal = Some(Refusal("the cluster file limits its links".to_owned()));
+            } else if is_checkable {
                 match archetypes(&compilation) {
                     Ok(exit) => return Ok(exit),
                     Err(limit) => refusal = Some(limit),
@@ -93,6 +103,10 @@ pub(super) fn route(
             );
         }
         show_new(&spec, &shown, format)?;
+        if config.scenario.crashes.is_some_and(|count| count != spec.crash_count()) {
+            let message = "`--crashes` needs an MPCal block with instances of archetypes";
+            return Err(report::error(format, Some(file), message, Some("remove `--crashes`")));
+        }
         Ok(plain(&spec, refusal.as_ref()))
     };
     with_stack(run).unwrap_or_else(|exit| exit)

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use mpcal_compiler::Source;
 
+use super::crashes::CrashFlag;
 use super::files::{apply_update, FileUpdate, Rewrite};
 use super::{report, Exit, MessageFormat};
 use crate::build_script::{inputs, separate_path};
@@ -35,6 +36,8 @@ pub(super) struct Tla {
     #[arg(long, value_name = "MODULE")]
     separate: Option<String>,
     #[command(flatten)]
+    crashes: CrashFlag,
+    #[command(flatten)]
     rewrite: Rewrite,
 }
 
@@ -43,6 +46,7 @@ impl Tla {
         if self.separate.is_some() && self.files.len() > 1 {
             return report::error(format, None, "`--separate` takes a single model", Some("pass only one file"));
         }
+        let config = &self.crashes.apply(config);
         self.rewrite.for_each_file(&self.files, config, format, |file| self.translate_file(file, config, format))
     }
 

@@ -8,6 +8,8 @@ mod cluster;
 mod diagnosis;
 mod findings;
 mod output;
+#[cfg(feature = "cluster")]
+mod placement;
 mod progress;
 mod search;
 #[cfg(not(feature = "distributed"))]
@@ -24,6 +26,7 @@ use self::cluster::ClusterFlags;
 #[cfg(not(feature = "distributed"))]
 use self::single::ClusterFlags;
 use super::compiled::{self, Linked};
+use super::crashes::CrashFlag;
 use super::route::{self, Engine};
 use super::{limits, page, report, Exit, MessageFormat};
 use crate::Config;
@@ -53,6 +56,9 @@ Examples:
 
   # Check a module that extends the model, with MC.cfg
   mpcal-build verify MC.tla
+
+  # Let the nodes of a cluster crash twice
+  mpcal-build verify --crashes 2 --cluster cluster.toml lock.tla
 
   # Check the generated Rust code
   mpcal-build verify --compiled lock.tla
@@ -86,6 +92,14 @@ pub(super) struct Verify {
     /// Without this flag, `verify` uses the translation only if the model or its configuration needs it.
     #[arg(long, conflicts_with_all = ["compiled", "branches", "test"])]
     as_tla: bool,
+    #[command(flatten)]
+    crashes: CrashFlag,
+    /// Check the model as this cluster file deploys it: with its constants, its nodes and its link capacities.
+    ///
+    /// With `--crashes`, the processes of each of its nodes crash together.
+    #[cfg(feature = "cluster")]
+    #[arg(long = "cluster", value_name = "FILE", conflicts_with_all = ["compiled", "branches", "test"])]
+    cluster_file: Option<PathBuf>,
     /// Let operators such as `IOExec` run commands. Use this only for specifications that you trust.
     #[arg(long)]
     allow_commands: bool,
@@ -179,6 +193,19 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
+        let config = &mut self.crashes.apply(config);
+        if let (Some(flag), Some(1..)) = (self.archetype_flag(), config.scenario.crashes) {
+            let message = format!("`{flag}` cannot be combined with `--crashes`, which checks the model's translation");
+            return report::error(format, None, &message, Some("remove one of them"));
+        }
+
+        #[cfg(feature = "cluster")]
+        let _configuration =
+            match self.cluster_file.as_ref().map(|path| placement::apply(path, &self.file, config, format)) {
+                Some(Err(exit)) => return exit,
+                applied => applied,
+            };
+
         if !self.compiled {
             return self.verify(config, None, format);
         }
@@ -232,9 +259,8 @@ impl Verify {
         if let Err(error) = limits::handle_interrupts() {
             return report::error(format, None, &error, None);
         }
-        let flags = [(self.compiled, "--compiled"), (self.branches, "--branches"), (self.test.is_some(), "--test")];
-        let engine = match flags.into_iter().find(|(is_given, _)| *is_given) {
-            Some((_, flag)) => Engine::Archetypes(flag),
+        let engine = match self.archetype_flag() {
+            Some(flag) => Engine::Archetypes(flag),
             None if self.as_tla => Engine::Plain,
             None => Engine::Automatic,
         };
@@ -247,6 +273,12 @@ impl Verify {
             |compilation| run.watch.observe(|| run.archetypes(compilation, engine, linked)),
             |compilation, refusal| run.watch.observe(|| run.plain(compilation, refusal)),
         )
+    }
+
+    /// Returns a given flag that only the archetype engine supports.
+    fn archetype_flag(&self) -> Option<&'static str> {
+        let flags = [(self.compiled, "--compiled"), (self.branches, "--branches"), (self.test.is_some(), "--test")];
+        flags.into_iter().find_map(|(is_given, flag)| is_given.then_some(flag))
     }
 
     /// Fails if a new search would overwrite the checkpoint, and tells the user if the checkpoint is too old to resume.

@@ -1,5 +1,7 @@
 //! The cluster file: a [`Cluster`] in TOML. `docs/cluster-file.md` is its reference.
 
+pub(in crate::deploy) mod outline;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -131,17 +133,10 @@ impl<M: Wiring> Deployment<M> {
     /// Fails in the same cases as [`load`](Self::load).
     pub fn parse(&self, text: &str, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
         let source = &ConfigSource { file: path.as_ref(), text };
-        let mut document: Document = toml::from_str(text).map_err(|e| error_at(source, e.span(), e.message()))?;
+        let mut document = Document::parse(source)?;
         let mut given = GivenConstants { source, values: &document.constants, known: Vec::new() };
         let constants = Arc::new(self.read_constants(&mut given)?);
-        if let Some(name) = document.constants.keys().find(|name| !given.known.contains(&name.get_ref().as_str())) {
-            let message = format!(
-                "`{}` is not a constant that production uses; those are {}",
-                name.get_ref(),
-                list(&given.known)
-            );
-            return Err(error_at(source, Some(name.span()), message));
-        }
+        document.check_constants(source, &given.known)?;
         let first_constant = document.constants.keys().map(Spanned::span).min_by_key(|span| span.start);
         let (plan, _) = self.survey(&constants).map_err(|error| error_at(source, first_constant, error))?;
         let mut cluster = Cluster::new(constants, document.nodes(source)?);
@@ -152,6 +147,19 @@ impl<M: Wiring> Deployment<M> {
 }
 
 impl Document {
+    fn parse(source: &ConfigSource<'_>) -> Result<Self> {
+        toml::from_str(source.text).map_err(|e| error_at(source, e.span(), e.message()))
+    }
+
+    /// Fails if the file sets a constant that is not among `known`.
+    fn check_constants(&self, source: &ConfigSource<'_>, known: &[&str]) -> Result<()> {
+        let Some(name) = self.constants.keys().find(|name| !known.contains(&name.get_ref().as_str())) else {
+            return Ok(());
+        };
+        let message = format!("`{}` is not a constant that production uses; those are {}", name.get_ref(), list(known));
+        Err(error_at(source, Some(name.span()), message))
+    }
+
     fn nodes(&self, source: &ConfigSource<'_>) -> Result<Vec<NodeSpec>> {
         if self.node.is_empty() {
             return Err(error_at(

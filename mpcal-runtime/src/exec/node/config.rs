@@ -141,6 +141,8 @@ pub(crate) struct Settings {
     allow_wire_5: bool,
     #[cfg(feature = "tls")]
     tls: Option<Spanned<TlsFiles>>,
+    #[cfg(not(feature = "tls"))]
+    tls: Option<Spanned<serde::de::IgnoredAny>>,
 }
 
 #[cfg(feature = "tls")]
@@ -313,6 +315,15 @@ impl<K: Data> NodeConfig<K> {
 }
 
 impl Settings {
+    /// Removes the secret and the certificates, whose files may exist only on the nodes.
+    #[cfg(feature = "deploy")]
+    pub(crate) fn omit_credentials(&mut self) {
+        if self.secret_file.take().is_some() {
+            self.secret_epoch = None;
+        }
+        self.tls = None;
+    }
+
     pub(crate) fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
         let default = MailboxConfig::default();
         let default = if self.allow_wire_5 { default.allow_wire_5() } else { default };
@@ -339,6 +350,10 @@ impl Settings {
                 Some(Secret::new(bytes).with_epoch(epoch))
             }
         };
+        #[cfg(not(feature = "tls"))]
+        if let Some(table) = self.tls {
+            return Err(source.error(Some(table.span()), "`tls` requires the Cargo feature `tls` of mpcal-runtime"));
+        }
         #[cfg(feature = "tls")]
         let tls = match self.tls {
             None => None,

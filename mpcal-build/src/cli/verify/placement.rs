@@ -1,0 +1,144 @@
+//! `verify --cluster FILE`: takes the constants, the nodes and the link capacities from a generated node's cluster file.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::Path;
+
+use mpcal_compiler::eval::Survey;
+use mpcal_compiler::Compilation;
+use mpcal_runtime::deploy::ClusterOutline;
+use mpcal_runtime::resource::MailboxConfig;
+use mpcal_values::Value;
+use tempfile::NamedTempFile;
+
+use crate::cli::{report, route, Exit, MessageFormat};
+use crate::Config;
+
+/// Applies the cluster file at `path` to the `config` of `model`.
+///
+/// Returns the changed TLC configuration if the cluster has other constants. The caller must keep it during the check.
+pub(super) fn apply(
+    path: &Path,
+    model: &Path,
+    config: &mut Config,
+    format: MessageFormat,
+) -> Result<Option<NamedTempFile>, Exit> {
+    let unreadable = |error| report::file_error(format, &error);
+    let refuse = |message: String| report::error(format, None, &message, None);
+
+    let mut compilation = config.compilation(model).map_err(unreadable)?;
+    route::require_algorithm(&compilation, "--cluster", format)?;
+    let Some(constants) = Survey::production_constants(&compilation) else {
+        report::show(compilation.sources(), &compilation.diagnostics(), format);
+        return Err(Exit::Failure);
+    };
+
+    let file = config.source(path).map_err(unreadable)?;
+    let constants: Vec<_> = constants.iter().map(String::as_str).collect();
+    let mut outline = ClusterOutline::parse(&file.text, path, &constants).map_err(|error| refuse(error.to_string()))?;
+
+    let changed = configure(&outline, &compilation, format).map_err(refuse)?;
+    if let Some(changed) = &changed {
+        config.configuration(changed.path());
+        compilation = config.compilation(model).map_err(unreadable)?;
+    }
+
+    let survey = Survey::of(&compilation).map_err(|message| report::model_error(format, model, &message))?;
+    place(&mut outline, survey, config).map_err(refuse)?;
+    Ok(changed)
+}
+
+/// Writes a copy of the model's configuration with the cluster's constants, unless they are the same.
+fn configure(
+    outline: &ClusterOutline<'_>,
+    compilation: &Compilation,
+    format: MessageFormat,
+) -> Result<Option<NamedTempFile>, String> {
+    let mut configuration = compilation.configuration().cloned().unwrap_or_default();
+    let checked: BTreeMap<_, _> = configuration.values().collect();
+
+    let mut changes = Vec::new();
+    let visited = outline.each_constant(|name, given| {
+        let Some(old) = checked.get(name) else {
+            // Without a sample, an array may be a set or a sequence.
+            if !matches!(given, Value::Seq(_)) && configuration.set_value(name, given) {
+                changes.push(format!("{name} = {given}"));
+            } else {
+                report::note(
+                    format,
+                    &format!("`{name}` keeps its value from the configuration, where it is no literal"),
+                );
+            }
+            return Ok(());
+        };
+
+        let new =
+            convert(given, Some(old)).ok_or_else(|| format!("`{name}` needs a value like {old}, found {given}"))?;
+        if new != *old && configuration.set_value(name, &new) {
+            changes.push(format!("{name} = {new}"));
+        }
+        Ok(())
+    });
+    visited.map_err(|error| error.to_string())?;
+
+    if changes.is_empty() {
+        return Ok(None);
+    }
+    report::note(format, &format!("checking with the cluster's constants: {}", changes.join(", ")));
+
+    let crashes = compilation.crash_count().map(|count| format!("\\* @crashes: {count};\n")).unwrap_or_default();
+    let written =
+        NamedTempFile::with_suffix(".cfg").and_then(|mut file| write!(file, "{configuration}{crashes}").map(|()| file));
+    written.map(Some).map_err(|error| format!("cannot write a temporary configuration: {error}"))
+}
+
+/// Converts an untyped value of a cluster file to the type of `sample`. Returns `None` if it has another type.
+fn convert(given: &Value, sample: Option<&Value>) -> Option<Value> {
+    match (given, sample) {
+        (Value::Seq(items), Some(Value::Set(samples))) => {
+            let element = |item| samples.iter().find_map(|sample| convert(item, Some(sample)));
+            let elements =
+                items.iter().map(|item| if samples.is_empty() { convert(item, None) } else { element(item) });
+            elements.collect::<Option<_>>().map(Value::Set)
+        }
+        (Value::Str(name), Some(Value::Model(_))) => {
+            // A configuration can name a model value only with an identifier. A string is as distinct from the others.
+            let is_identifier = name.starts_with(|c: char| c.is_ascii_alphabetic())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+            Some(if is_identifier { Value::Model(name.as_str().into()) } else { given.clone() })
+        }
+        (Value::Bool(_), None | Some(Value::Bool(_)))
+        | (Value::Int(_), None | Some(Value::Int(_)))
+        | (Value::Str(_), None | Some(Value::Str(_))) => Some(given.clone()),
+        _ => None,
+    }
+}
+
+/// Places the surveyed processes as a node would, and records the result in `config`.
+fn place(outline: &mut ClusterOutline<'_>, survey: Survey, config: &mut Config) -> Result<(), String> {
+    // The runtime expects the names to be literals of generated code.
+    for (name, id) in &survey.processes {
+        outline.add_process(name.clone().leak(), id.clone());
+    }
+    for claim in survey.claims {
+        outline.add_claim(claim.process, claim.variable.leak(), claim.key, claim.is_written);
+    }
+    for name in survey.resources {
+        outline.add_resource(name.leak());
+    }
+
+    let placement = outline.place().map_err(|error| error.to_string())?;
+    let mut nodes: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+    for ((name, id), node) in survey.processes.iter().zip(placement) {
+        match node {
+            Some(node) => nodes.entry(node).or_default().push(id.to_string()),
+            None => config.unplaced.push(format!("{name}({id})")),
+        }
+    }
+    config.scenario.nodes = Some(nodes.into_values().collect());
+
+    let capacities = survey.links.into_iter().map(|link| (outline.capacity(&link), link));
+    let changed = capacities.filter(|(capacity, _)| *capacity != MailboxConfig::default().inbox_capacity);
+    config.scenario.capacities = changed.map(|(capacity, link)| (link, capacity)).collect();
+    Ok(())
+}
