@@ -5,6 +5,7 @@
 //! needs. When a node *starts*, the same code opens the resources of that node's processes and skips the others.
 
 mod adapters;
+mod links;
 mod locals;
 mod standard;
 mod variables;

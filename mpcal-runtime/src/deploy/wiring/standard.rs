@@ -11,10 +11,10 @@ use super::{Bindings, Erased, Parameter, Start, Usage};
 use crate::deploy::aliasing::Provider;
 use crate::deploy::error::{Error, Result};
 use crate::deploy::node::CAPACITY;
-use crate::deploy::plan::{Claim, Plan};
+use crate::deploy::plan::Plan;
 use crate::deploy::Task;
 use crate::host::Boxed;
-use crate::resource::{input, output, Delivery, Each, Family, InputSender, OutputReceiver};
+use crate::resource::{input, output, Family, InputSender, OutputReceiver};
 use crate::standard::{
     self, CallConfig, ClientHandle, Countdown, GrantorTimer, HolderTimer, LeaseConfig, NoCrash, Service,
 };
@@ -120,17 +120,6 @@ fn indices<I: Data>(keys: &[Value]) -> impl Iterator<Item = I> + '_ {
 }
 
 impl Usage {
-    /// Records that the process uses a link, on which it receives at the indices `inboxes`.
-    fn join_link(&self, plan: &mut Plan, inboxes: Vec<Value>) {
-        let (channel, process) = (self.target.channel(), self.target.process);
-        self.configurable(plan, &["capacity", "max_frame", "max_message"]);
-        plan.members.entry(channel).or_default().insert(process);
-        for key in inboxes {
-            plan.inboxes.entry(channel).or_default().entry(key.clone()).or_insert(process);
-            plan.claims.entry(channel).or_default().push(Claim { process, key: Some(key), is_written: true });
-        }
-    }
-
     /// Returns the name under which the processes of a node share a queue. An entry of a variable is a queue of its
     /// own.
     fn queue_name<I: Data>(&self) -> String {
@@ -151,34 +140,6 @@ impl Usage {
 }
 
 impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
-    /// Binds a link whose indices have the type `K` and whose messages have the type `M`.
-    ///
-    /// A process whose read indices are not fixed receives at its id, and at each tuple that starts with its id.
-    pub fn link<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
-        self.usage.target.is_joint = true;
-        let survey = |usage: &Usage, plan: &mut Plan| {
-            let is_own = |key: &Value| match key {
-                Value::Seq(parts) if parts.iter().next() == Some(&usage.id) => true,
-                key => *key == usage.id,
-            };
-            let own = || usage.domain.iter().filter(|key| is_own(key)).cloned().collect();
-            plan.durable.extend((delivery == Delivery::Durable).then(|| usage.target.channel().to_owned()));
-            usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
-        };
-        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
-            Ok(adapt(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?.selective()))
-        })
-    }
-
-    /// Binds a write to several receivers of a link.
-    pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
-        self.usage.target.is_joint = true;
-        let survey = |usage: &Usage, plan: &mut Plan| usage.join_link(plan, Vec::new());
-        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
-            Ok(adapt(Each(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?)))
-        })
-    }
-
     /// Binds a `Timer` or a `Timeout`.
     pub fn timer(self) -> Result<Erased<I, R, W>> {
         self.for_each_index(&["duration", "jitter"], |usage, start| {
