@@ -1,6 +1,6 @@
 //! The code that suspends a `read` block at a `hold()`, and resumes it later.
 //!
-//! A held answer is a continuation. It is stored as a tuple: the number of its `hold()`, followed by the values of the
+//! A held answer is a continuation. It is stored as a record: the number of its `hold()`, and the values of the
 //! names that the rest of the block uses.
 
 use std::collections::HashSet;
@@ -9,9 +9,17 @@ use super::super::builder::Builder;
 use super::super::rejection::hold_points;
 use super::super::resources::Resource;
 use super::super::split::Split;
+use crate::base::fresh_name::fresh_name;
 use crate::base::operators::Op;
+use crate::base::symbol::Symbol;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Standard, VariableId};
+use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Model, Standard, VariableId};
+
+/// The field that has the number of the `hold()`, counted from 1 in source order.
+const HOLD: &str = "hold";
+
+/// The field that has the value of `$variable`, if the answer [is counted](Slot::is_counted).
+const COUNT: &str = "count";
 
 /// The entry `table[<<self, indices…>>]`, which stores one held answer of `resource`.
 #[derive(Clone, Copy)]
@@ -24,13 +32,13 @@ pub(super) struct Slot<'i> {
 /// A `read` block that is cut at one `hold()`.
 struct Continuation {
     before: Vec<Step>,
-    /// The names that `before` binds and `after` uses.
-    live: Vec<BoundId>,
+    /// The names that `before` binds and `after` uses, each with its field.
+    live: Vec<(Symbol, BoundId)>,
     after: Vec<Step>,
 }
 
 impl Continuation {
-    fn new(Split { before, after, .. }: Split<'_>) -> Self {
+    fn new(model: &Model, Split { before, after, .. }: Split<'_>) -> Self {
         let mut used = HashSet::new();
         let mut collect = |e: &Expr| {
             used.extend(if let ExprKind::Bound(bound) = e.kind { Some(bound) } else { None });
@@ -46,7 +54,13 @@ impl Continuation {
             };
             used.get(bound).copied()
         };
-        Self { live: before.iter().filter_map(live_name).collect(), before, after }
+
+        let mut live: Vec<(Symbol, BoundId)> = Vec::new();
+        for bound in before.iter().filter_map(live_name) {
+            let is_free = |name: &str| name != HOLD && live.iter().all(|(field, _)| **field != *name);
+            live.push((fresh_name(&model.bound(bound).name, is_free).into(), bound));
+        }
+        Self { before, live, after }
     }
 }
 
@@ -55,11 +69,11 @@ impl Slot<'_> {
     pub(super) fn hold(self, builder: &mut Builder<'_>) -> Vec<Step> {
         let mut arms = Vec::new();
         for (number, Continuation { before: mut arm, live, .. }) in (1..).zip(self.continuations(builder)) {
-            let mut parts = vec![builder.expr(ExprKind::Int(number))];
-            parts.extend(builder.names(&live));
-            parts.extend(self.is_counted(builder).then(|| builder.expr(ExprKind::MappedVariable)));
+            let mut fields = vec![(HOLD.into(), builder.expr(ExprKind::Int(number)))];
+            fields.extend(live.into_iter().map(|(field, bound)| (field, builder.expr(ExprKind::Bound(bound)))));
+            fields.extend(self.is_counted(builder).then(|| (COUNT.into(), builder.expr(ExprKind::MappedVariable))));
 
-            let answer = builder.expr(ExprKind::Tuple(parts));
+            let answer = builder.expr(ExprKind::Record(fields));
             arm.push(self.update(builder, Some(answer)));
             builder.refresh(&mut arm);
             arms.push(arm);
@@ -79,14 +93,14 @@ impl Slot<'_> {
 
         let mut resumed = Vec::new();
         for (number, Continuation { live, after, .. }) in (1..).zip(self.continuations(builder)) {
-            let restore = |(position, bound)| Step::Let { bound, value: self.part(builder, position), author: true };
-            let mut arm: Vec<_> = (2..).zip(live).map(restore).collect();
+            let restore = |(field, bound)| Step::Let { bound, value: self.field(builder, field), author: true };
+            let mut arm: Vec<_> = live.into_iter().map(restore).collect();
             arm.extend(is_consumed.then(|| self.clear(builder)));
             arm.extend(after);
             builder.refresh(&mut arm);
 
             if number > 1 {
-                let operands = vec![self.part(builder, 1), builder.expr(ExprKind::Int(number))];
+                let operands = vec![self.field(builder, HOLD.into()), builder.expr(ExprKind::Int(number))];
                 arm = vec![Step::If(builder.apply(Op::Equal, operands), arm, resumed)];
             }
             resumed = arm;
@@ -104,10 +118,13 @@ impl Slot<'_> {
     }
 
     fn continuations(self, builder: &Builder<'_>) -> Vec<Continuation> {
-        hold_points(builder.model, self.resource).into_iter().map(Continuation::new).collect()
+        hold_points(builder.model, self.resource)
+            .into_iter()
+            .map(|point| Continuation::new(builder.model, point))
+            .collect()
     }
 
-    /// Returns `true` if an answer ends with the value of `$variable`, and lapses when another process changes that.
+    /// Returns `true` if an answer records the value of `$variable`, and lapses when another process changes that.
     ///
     /// Processes can share the counter of `Requests`, which both limits and numbers the requests.
     fn is_counted(self, builder: &Builder<'_>) -> bool {
@@ -121,8 +138,7 @@ impl Slot<'_> {
             return has_entry;
         }
 
-        let position = self.continuations(builder)[0].live.len() as i64 + 2;
-        let operands = vec![self.part(builder, position), builder.expr(ExprKind::MappedVariable)];
+        let operands = vec![self.field(builder, COUNT.into()), builder.expr(ExprKind::MappedVariable)];
         let is_current = builder.apply(Op::Equal, operands);
         builder.expr(ExprKind::And(vec![has_entry, is_current]))
     }
@@ -149,14 +165,12 @@ impl Slot<'_> {
         builder.assign(self.table, value)
     }
 
-    /// Returns the item of the held answer at `position`, counted from 1.
-    fn part(self, builder: &mut Builder<'_>, position: i64) -> Expr {
+    /// Returns a field of the held answer.
+    fn field(self, builder: &mut Builder<'_>, name: Symbol) -> Expr {
         let table = builder.expr(ExprKind::Variable(self.table));
         let key = self.key(builder);
         let answer = builder.index(table, key);
-
-        let position = builder.expr(ExprKind::Int(position));
-        builder.index(answer, position)
+        builder.expr(ExprKind::Field(Box::new(answer), name))
     }
 
     fn key(self, builder: &mut Builder<'_>) -> Expr {
