@@ -5,13 +5,14 @@
 
 use std::path::Path;
 
-use mpcal_check::{Failure, Report, Verdict};
+use mpcal_check::{Component, Failure, Report, State, Verdict};
 
 /// Returns the source of a test that replays the counterexample of `report`, or `None` if there is no counterexample.
 ///
 /// # Errors
-/// Fails if the counterexample violates a liveness property, which a finite replay cannot show.
-pub(super) fn test(file: &Path, report: &Report) -> Result<Option<String>, String> {
+/// Fails if the counterexample violates a liveness property, which a finite replay cannot show, or if it changes
+/// one of the `environment` variables, which generated code lacks.
+pub(super) fn test(file: &Path, report: &Report, environment: &[String]) -> Result<Option<String>, String> {
     // `passing` is a pattern for the replay results with which the test passes. `Missed` means that the code cannot
     // take the steps. For a deadlock or a failing step, the steps may stay possible if the bad outcome does not follow.
     let (description, passing) = match &report.verdict {
@@ -29,7 +30,8 @@ pub(super) fn test(file: &Path, report: &Report) -> Result<Option<String>, Strin
     let model = file.file_stem().unwrap_or_default().to_string_lossy();
     let word = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
     let name: String = model.chars().map(word).collect();
-    let behaviour = literal(&format!("\n{}", report.verdict.behaviour()));
+    let states = without_environment(report.verdict.states(), environment)?;
+    let behaviour = literal(&format!("\n{}", Verdict::Violated(None, states).behaviour()));
     Ok(Some(format!(
         "\
 //! {description}
@@ -53,6 +55,25 @@ fn this_does_not_happen_again() {{
 ",
         comment(&file.display().to_string()),
     )))
+}
+
+/// Removes the `environment` variables from a counterexample, or fails if a step changes one.
+fn without_environment(states: &[State], environment: &[String]) -> Result<Vec<State>, String> {
+    let is_added = |component: &Component| environment.contains(&component.name);
+
+    for pair in states.windows(2) {
+        let mut changes = pair[0].components.iter().zip(&pair[1].components);
+        if let Some((changed, _)) = changes.find(|(old, new)| is_added(old) && old != new) {
+            let name = &changed.name;
+            return Err(format!("`--test` cannot replay the environment's step that changes `{name}`; use `--itf` to save the counterexample"));
+        }
+    }
+
+    let strip = |state: &State| {
+        let components = state.components.iter().filter(|component| !is_added(component)).cloned().collect();
+        State { step: state.step.clone(), components }
+    };
+    Ok(states.iter().map(strip).collect())
 }
 
 /// Returns `true` if `c` must be escaped in Rust source: a control character or a bidirectional text control.

@@ -3,6 +3,7 @@
 //! This file has the flags, and turns them into search options. `search` runs either engine, and `output` prints the
 //! verdict and writes the requested files.
 
+mod assumptions;
 #[cfg(feature = "distributed")]
 mod cluster;
 mod diagnosis;
@@ -194,6 +195,7 @@ pub(super) struct Verify {
 impl Verify {
     pub(super) fn run(self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
         let config = &mut self.crashes.apply(config);
+        config.scenario.has_endless_faults = self.simulate;
         if let (Some(flag), Some(1..)) = (self.archetype_flag(), config.scenario.crashes) {
             let message = format!("`{flag}` cannot be combined with `--crashes`, which checks the model's translation");
             return report::error(format, None, &message, Some("remove one of them"));

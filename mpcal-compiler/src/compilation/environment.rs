@@ -53,7 +53,7 @@ impl Compilation {
     }
 
     fn add_environment_steps(&self, model: &mut Model, normal: &mut Normal) -> Option<()> {
-        crate::middle::environment::add_steps(model, normal, &self.free_names()?);
+        crate::middle::environment::add_steps(model, normal, &self.scenario, &self.free_names()?);
         Some(())
     }
 

@@ -19,6 +19,7 @@ use crate::front::load::ModuleReader;
 use crate::front::spec::load::{load, Translated};
 use crate::front::spec::{bundle, invariants};
 use crate::ir::scenario::Scenario;
+use crate::ir::trees::Trees;
 use crate::syntax;
 use crate::syntax::ast::Unit;
 
@@ -104,7 +105,7 @@ impl SpecCompilation {
             reader,
             scenario,
             crash_count: 0,
-            crash_variables: Vec::new(),
+            added_variables: Vec::new(),
             has_mpcal_block: false,
             failure: None,
         };
@@ -120,7 +121,7 @@ impl SpecCompilation {
         let appendix = invariants::module(&options.invariants);
         let files = load(&root, appendix, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
         let check_deadlock = configuration.as_ref().and_then(|(configuration, _)| configuration.check_deadlock);
-        let Translator { has_mpcal_block, failure, crash_count, crash_variables, .. } = translator;
+        let Translator { has_mpcal_block, failure, crash_count, added_variables, .. } = translator;
         if let Some(failure) = failure {
             let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
             return Self { sources, diagnostics, spec: None, check_deadlock, has_mpcal_block, crash_count };
@@ -135,8 +136,9 @@ impl SpecCompilation {
             .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
         let mut spec = spec.flatten();
         spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
+        spec.iter_mut().for_each(|spec| scenario::extend_view(spec, &added_variables));
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
-            scenario::expose_crashes(spec, &crash_variables, options.scenario.nodes.is_some(), start, &mut out);
+            scenario::expose_crashes(spec, options.scenario.nodes.is_some(), start, &mut out);
         }
         Self {
             sources,
@@ -211,8 +213,8 @@ struct Translator<'r> {
     /// The scenario for the next MPCal model.
     scenario: Scenario,
     crash_count: u8,
-    /// The variables that the translation has added for its crashes.
-    crash_variables: Vec<Symbol>,
+    /// The variables that the translation has added for its crashes and its environment steps.
+    added_variables: Vec<Symbol>,
     has_mpcal_block: bool,
     /// The first compilation that failed to translate its module.
     failure: Option<Compilation>,
@@ -225,8 +227,12 @@ impl Translator<'_> {
 
         if let Some((trees, Some(crashes))) = compilation.translated_trees(&mut Diagnostics::default()) {
             let added = [Some(crashes.variables.left), crashes.variables.ended_calls, crashes.variables.rejoining];
-            self.crash_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).name).collect();
+            self.added_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).name).collect();
             self.crash_count = crashes.count;
+        }
+
+        if let Some(Trees { model, .. }) = compilation.normal_with_environment() {
+            self.added_variables.extend(model.environment.variables().map(|id| model.variable(id).name));
         }
     }
 

@@ -1,6 +1,7 @@
 //! The interpreter's view of a model ([`Program`]), and the representation of its states.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use mpcal_values::Value;
@@ -66,6 +67,8 @@ pub struct Program {
     pub(super) is_counting: bool,
     /// The record of the branches that steps have taken, once it has been asked for.
     pub(super) arms: OnceLock<ArmTable>,
+    /// For each mapping macro, `true` once it has blocked a write.
+    pub(super) blocked_writes: Vec<AtomicBool>,
     /// The original program, if this one has [environment steps](Self::with_environment).
     pub(super) without_environment: Option<Arc<Program>>,
     /// The compiled expressions. They are compiled on first use, after which no other field may change.
@@ -202,6 +205,7 @@ impl Program {
             locations[variable.index()] = VariableLocation::Observed(*observation);
         }
         Ok(Self {
+            blocked_writes: model.mapping_macros.iter().map(|_| AtomicBool::default()).collect(),
             model,
             normal,
             constants,
@@ -257,6 +261,7 @@ impl Program {
     /// Returns a copy that has compiled nothing yet, so that its constants can still change.
     pub(super) fn uncompiled(&self) -> Self {
         Self {
+            blocked_writes: self.blocked_writes.iter().map(|_| AtomicBool::default()).collect(),
             model: self.model.clone(),
             normal: self.normal.clone(),
             constants: self.constants.clone(),

@@ -386,6 +386,7 @@ impl<'r> EvalContext<'r> {
                     (Step::Await(e), Some(_), _) => self.macro_guard = Some(Guard::Await(e.span)),
                     (Step::Pick { set, .. }, Some(_), _) => self.macro_guard = Some(Guard::With(set.span)),
                     (Step::Pick { set, .. }, None, Some(matcher)) => matcher.block(Guard::With(set.span)),
+                    (Step::Write { parameter, .. }, ..) => self.record_blocked_write(*parameter),
                     _ => {}
                 }
                 PathStop::Blocked

@@ -15,7 +15,7 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::environment::Environment;
 use crate::ir::normal::{End, Section, Step};
-use crate::ir::resolved::ExprKind;
+use crate::ir::resolved::{ExprKind, VariableId};
 
 /// A branch that no recorded step has taken, although some step has taken another branch of its statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -181,6 +181,13 @@ impl Program {
         arms.iter().filter(is_candidate).filter_map(untaken).collect()
     }
 
+    /// Returns the source locations of the mapping macros that have blocked some path at a write.
+    #[must_use]
+    pub fn blocked_writes(&self) -> Vec<Span> {
+        let flags = self.model.mapping_macros.iter().zip(&self.blocked_writes);
+        flags.filter(|(_, flag)| is_set(flag)).map(|(mapping, _)| mapping.span).collect()
+    }
+
     /// Returns the record of the branches, for a checkpoint.
     #[must_use]
     pub fn save_branches(&self) -> Vec<bool> {
@@ -209,6 +216,12 @@ impl EvalContext<'_> {
         let Some(table) = self.program.arms.get().filter(|_| self.mapped.is_none()) else { return };
         let index = table.indices.get(&address(arm)).copied();
         self.new_arms.extend(index.filter(|at| !is_set(&table.arms[*at].is_taken)));
+    }
+
+    pub(super) fn record_blocked_write(&self, parameter: VariableId) {
+        if let Some(mapping) = self.target(parameter).mapping {
+            set(&self.program.blocked_writes[mapping.index()]);
+        }
     }
 
     /// Records the arms of the current path, which has reached the end of its critical section.

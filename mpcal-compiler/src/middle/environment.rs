@@ -32,9 +32,10 @@ use self::held::HeldAnswers;
 use self::resources::Resources;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
 use crate::ir::resolved::Model;
+use crate::ir::scenario::Scenario;
 
 /// Adds the environment steps to a model. `is_free` accepts the names that the surrounding module leaves to variables.
-pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, is_free: &dyn Fn(&str) -> bool) {
+pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, scenario: &Scenario, is_free: &dyn Fn(&str) -> bool) {
     if model.environment.marked.is_empty() {
         return;
     }
@@ -46,7 +47,7 @@ pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, is_free: &dyn Fn
     let Normal { archetypes, procedures, mapping_macros } = normal;
     let mut bodies: Vec<&mut Body> = archetypes.iter_mut().chain(procedures).collect();
     let mut builder = Builder { model, macros: mapping_macros, span: Default::default(), labels, is_free };
-    if has_faults {
+    if has_faults && !scenario.has_endless_faults {
         faults::guard_faults(&mut builder);
     }
 

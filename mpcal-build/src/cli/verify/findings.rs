@@ -8,6 +8,7 @@ use mpcal_compiler::diagnostic::{count_of, Diagnostic};
 use mpcal_compiler::Sources;
 use serde_json::json;
 
+use super::assumptions::{self, Assumption};
 use super::diagnosis;
 use crate::cli::report;
 
@@ -31,6 +32,10 @@ pub(super) struct Findings {
     pub(super) explanation: Option<Explanation>,
     /// The parts of the model that were not put to the test, if the search was exhaustive and found no violation.
     pub(super) vacuity: Option<Vacuity>,
+    /// The conditions of a passing result that production does not enforce.
+    pub(super) assumptions: Vec<Assumption>,
+    /// The variables of environment steps, if `--test` needs them.
+    pub(super) environment_variables: Vec<String>,
     /// The state graph for `--graph`, or the reason why there is none.
     pub(super) dot: Option<Result<String, String>>,
     /// The counterexample with its variables, if `--html` needs them and the report has the `ALIAS` instead.
@@ -57,6 +62,8 @@ impl Findings {
             is_plain: false,
             explanation: None,
             vacuity: None,
+            assumptions: Vec::new(),
+            environment_variables: Vec::new(),
             dot: None,
             without_alias: None,
             page: None,
@@ -96,7 +103,8 @@ impl Findings {
             (None, Some(explanation)) => format!("{}\nthe last state violates it here:\n{explanation}", self.report),
             (None, None) => format!("{}\n", self.report),
         };
-        report + &self.outcome() + &caveat(self.shown_warnings.len() + self.warnings.len())
+        let caveat = caveat(self.shown_warnings.len() + self.warnings.len());
+        report + &self.outcome() + &caveat + &assumptions::text(&self.assumptions)
     }
 
     /// Returns the report as the JSON object of `--message-format json`.
@@ -104,6 +112,7 @@ impl Findings {
         let mut json = as_json(&self.report, &self.not_checked);
         json["explanation"] = self.explanation.as_ref().map(diagnosis::explanation_json).into();
         json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
+        json["assumptions"] = assumptions::json(&self.assumptions);
         if let Some(cluster) = &self.cluster {
             json["cluster"] = cluster.clone();
         }

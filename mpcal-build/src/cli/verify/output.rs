@@ -62,6 +62,7 @@ pub(super) fn print_report(
 pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model: Model<'_>) -> Document {
     let page = Page::new(&flags.file, Origin::Verify, sources, model);
     let notes = findings.vacuity.as_ref().map(super::diagnosis::vacuity_text).unwrap_or_default();
+    let notes = notes + &super::assumptions::text(&findings.assumptions);
     let states = findings.without_alias.as_deref().unwrap_or(findings.report.verdict.states());
     page.of_search(&findings.report, states, findings.explanation.as_ref(), &(findings.outcome() + &notes))
 }
@@ -80,7 +81,7 @@ fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: M
         }
     }
     if let Some(file) = &flags.test {
-        let test = replay::test(Path::new(&sources.model().path), &findings.report);
+        let test = replay::test(Path::new(&sources.model().path), &findings.report, &findings.environment_variables);
         test.map_err(|cause| fail(file, cause))?.map_or(Ok(()), |test| write(file, test))?;
     }
     if let (Some(file), Some(dot)) = (&flags.graph, findings.dot.clone()) {

@@ -9,9 +9,10 @@ use mpcal_check::{
 };
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::Program;
-use mpcal_compiler::{Compilation, Source, Sources, SpecCompilation};
+use mpcal_compiler::{Compilation, Source, Sources, Span, SpecCompilation};
 use mpcal_eval::spec::NamedTerm;
 
+use super::assumptions::{self, Assumption, Scope};
 use super::findings::Findings;
 use super::{output, progress, Verify};
 use crate::cli::compiled::Linked;
@@ -88,12 +89,26 @@ impl<'r> Run<'r> {
                 Ok(system) => system.alias(flags.shows_alias()).count_branches(flags.branches),
                 Err(message) => return Ok(self.model_error(&message)),
             };
-        let system = system.find_vacuity();
+        let mut system = system.find_vacuity();
         let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
-        let (found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
+        let (mut found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
             Ok(found) => found,
             Err(exit) => return Ok(exit),
         };
+
+        let mut is_compiled = linked.is_some();
+        let has_passed = found.is_exhaustive() && matches!(found.verdict, Verdict::Holds);
+        if is_compiled && has_passed && (search.limits.deadlock || !system.properties().is_empty()) {
+            match self.search_environment(compilation, &search) {
+                Ok(None) => {}
+                Ok(Some(interpreted)) => {
+                    (system, found) = interpreted;
+                    is_compiled = false;
+                }
+                Err(exit) => return Ok(exit),
+            }
+        }
+
         self.finish();
         let mut findings = Findings { cluster, ..Findings::new(found, &system.property_names(), system.properties()) };
         (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
@@ -101,15 +116,67 @@ impl<'r> Run<'r> {
         findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
-        let searched =
-            |program: Program| if linked.is_some() { Ok(program) } else { program.with_environment(compilation) };
-        if let Some(Ok(program)) = flags.html.as_ref().map(|_| Program::of(compilation).and_then(searched)) {
+
+        // A checkpoint and the other processes of a cluster do not report the writes that they have blocked.
+        let blocked_writes = system.blocked_writes().filter(|_| !flags.resume && findings.cluster.is_none());
+        findings.assumptions = self.assumptions(compilation, &findings.report, 0, blocked_writes);
+
+        let program = || match is_compiled {
+            true => Program::of(compilation),
+            false => Program::of(compilation)?.with_environment(compilation),
+        };
+        if let Some(Ok(program)) = flags.test.as_ref().map(|_| program()) {
+            findings.environment_variables = program.environment_variables().map(str::to_owned).collect();
+        }
+        if let Some(Ok(program)) = flags.html.as_ref().map(|_| program()) {
             findings.without_alias = system.without_alias(&findings.report);
             findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Archetypes(&program)));
         }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
         Ok(output::deliver(flags, &findings, compilation.sources(), &search, self.format))
+    }
+
+    /// Repeats a search of generated code in the interpreter, which also takes environment steps. Returns `None` if the
+    /// model has no such steps.
+    fn search_environment(
+        &self,
+        compilation: &Compilation,
+        search: &SearchOptions,
+    ) -> Result<Option<(Interpreted, Report)>, Exit> {
+        let program = Program::of(compilation).and_then(|program| program.with_environment(compilation));
+        if program.map_err(|message| self.model_error(&message))?.environment_variables().next().is_none() {
+            return Ok(None);
+        }
+        report::note(self.format, "the generated code passes; checking the environment's steps with the interpreter");
+
+        let system = Interpreted::with_warnings(compilation, None).map_err(|message| self.model_error(&message))?;
+        let system = system.alias(self.flags.shows_alias()).find_vacuity();
+        let mut search = SearchOptions { keep: None, dump: None, ..search.clone() };
+        search.limits.time = self.flags.max_time.map(limits::time_left);
+
+        let found = system.check(&search, &|progress| self.on_progress(progress));
+        progress::end();
+        Ok(Some((system, found.map_err(|error| self.search_error(&error))?)))
+    }
+
+    /// Returns the assumptions of a search, or none if it has found a violation.
+    fn assumptions(
+        &self,
+        compilation: &Compilation,
+        report: &Report,
+        crash_count: u8,
+        blocked_writes: Option<Vec<Span>>,
+    ) -> Vec<Assumption> {
+        if !matches!(report.verdict, Verdict::Holds) {
+            return Vec::new();
+        }
+
+        let has_cluster = self.config.scenario.nodes.is_some();
+        assumptions::find(
+            compilation,
+            &Scope { crash_count, has_cluster, unplaced: &self.config.unplaced, blocked_writes },
+        )
     }
 
     /// Checks a specification with the plain engine. `refusal` is the archetype engine's limit that caused the
@@ -172,6 +239,9 @@ impl<'r> Run<'r> {
         findings.shown_warnings = compilation.diagnostics();
         findings.shown_warnings.retain(|d| d.code == "stale-translation");
         findings.is_plain = true;
+        if let Some(Ok(model)) = compilation.has_mpcal_block().then(|| self.config.compilation(&flags.file)) {
+            findings.assumptions = self.assumptions(&model, &findings.report, compilation.crash_count(), None);
+        }
         if flags.html.is_some() {
             findings.without_alias = system.without_alias(&findings.report);
             findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Plain(&system)));

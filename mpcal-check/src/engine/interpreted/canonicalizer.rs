@@ -168,8 +168,12 @@ impl ModelContext {
         let least = self.representative(state, images);
         let row = least.as_deref().unwrap_or(state);
         let Some(view) = &self.canonicalizer.view else { return self.exact_fingerprint(row, images) };
-        let Ok(value) = self.program.value(view, &self.seen(row)) else { return self.exact_fingerprint(state, images) };
-        Fingerprint::of_value(&value)
+        let seen = self.seen(row);
+        let Ok(value) = self.program.value(view, &seen) else { return self.exact_fingerprint(state, images) };
+
+        // The variables of environment steps come last. A view without them would hide those steps.
+        let own_count = seen.globals.len() - self.program.environment_variables().count();
+        Fingerprint::of_value(&(value, &seen.globals[own_count..]))
     }
 
     /// Returns the fingerprint of `state` without regard to `VIEW` and `SYMMETRY`.

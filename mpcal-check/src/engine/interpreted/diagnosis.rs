@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use foldhash::HashSet;
 use mpcal_compiler::diagnostic::count_of;
 use mpcal_compiler::eval::{Arm, Process, Program, UntakenBranch};
-use mpcal_compiler::with_stack;
+use mpcal_compiler::{with_stack, Span};
 use mpcal_eval::Probes;
 use mpcal_values::Value;
 
@@ -141,6 +141,13 @@ impl Interpreted {
             ));
         }
         Some(vacuity)
+    }
+
+    /// Returns the source locations of the mapping macros that have blocked a write in this system's own searches, or
+    /// `None` if generated code computes the steps.
+    #[must_use]
+    pub fn blocked_writes(&self) -> Option<Vec<Span>> {
+        self.shared.code.is_none().then(|| self.shared.program.blocked_writes())
     }
 
     /// Appends the flags behind [`vacuity`](Self::vacuity) to the data for a checkpoint, if they are complete.

@@ -1,4 +1,4 @@
-//! The adjustments of a specification whose translation has the crash action.
+//! The adjustments of a specification whose translation has the crash action or environment steps.
 
 use mpcal_eval::spec::{Builtin, Spec, Term, TermKind};
 
@@ -7,14 +7,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 
-/// Keeps the configuration at `configuration` from hiding crashes. `added` has the variables of the crash action.
-pub(super) fn expose_crashes(
-    spec: &mut Spec,
-    added: &[Symbol],
-    has_layout: bool,
-    configuration: Span,
-    out: &mut Diagnostics,
-) {
+/// Keeps the configuration at `configuration` from hiding crashes.
+pub(super) fn expose_crashes(spec: &mut Spec, has_layout: bool, configuration: Span, out: &mut Diagnostics) {
     // A specification has only the definitions that its configuration reaches.
     if spec.behaviour.is_some() && !spec.definitions.iter().any(|definition| definition.name.contains(CRASH_ACTION)) {
         out.push(
@@ -27,8 +21,11 @@ pub(super) fn expose_crashes(
     if has_layout {
         spec.symmetry = None;
     }
+}
 
-    if let Some(view) = &mut spec.view {
+/// Extends the `VIEW` by the variables that the translation has `added`, whose steps the view would otherwise hide.
+pub(super) fn extend_view(spec: &mut Spec, added: &[Symbol]) {
+    if let Some(view) = spec.view.as_mut().filter(|_| !added.is_empty()) {
         let location = view.term.location;
         let positions = added.iter().filter_map(|name| spec.variables.iter().position(|known| **known == **name));
         let variables = positions.map(|position| Term { kind: TermKind::Variable(position), location });

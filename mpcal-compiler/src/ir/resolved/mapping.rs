@@ -111,7 +111,8 @@ standard! {
 
 impl super::Model {
     /// Returns `false` for a plain process, whose implicit archetype has the place of the process's name.
-    pub(crate) fn is_instance(&self, process: &super::Process) -> bool {
+    #[must_use]
+    pub fn is_instance(&self, process: &super::Process) -> bool {
         let archetype = &self.archetypes[process.archetype.index()];
         let is_inside = process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
         let is_plain = archetype.name == process.name && is_inside;

@@ -1,0 +1,197 @@
+//! The assumptions of a passing check that generated nodes do not enforce.
+//!
+//! In: a model, and the scope of its search. Out: one line for each bound and each idealization that the verdict rests on.
+
+use std::collections::BTreeSet;
+
+use mpcal_compiler::trees::{Argument, ExprKind, Initial, MappingMacro, Model, Standard, VariableId};
+use mpcal_compiler::{Compilation, Span};
+use serde_json::{json, Value as Json};
+
+/// The number of characters after which a quoted expression is cut short.
+const MAX_QUOTE_LEN: usize = 60;
+
+/// One condition that a run in production must meet for the verdict to cover it.
+#[derive(PartialEq, Eq)]
+pub(super) struct Assumption {
+    kind: &'static str,
+    message: String,
+}
+
+/// The parts of a search that its model does not determine.
+pub(super) struct Scope<'s> {
+    pub(super) crash_count: u8,
+    /// `true` if the layout and the link capacities come from a cluster file.
+    pub(super) has_cluster: bool,
+    /// The processes that the cluster file puts on no node.
+    pub(super) unplaced: &'s [String],
+    /// The mapping macros that have blocked a write, or `None` if the search has not recorded them.
+    pub(super) blocked_writes: Option<Vec<Span>>,
+}
+
+/// Returns the assumptions of a search. There are none for a model without generated nodes.
+pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumption> {
+    let is_deployed = |model: &&Model| {
+        model.mapping_macros.iter().any(|mapping| mapping.standard.is_some())
+            || model.variables.iter().any(|variable| variable.is_durable)
+            || model.archetypes.iter().any(|archetype| archetype.is_durable)
+            || scope.has_cluster
+            || scope.crash_count > 0
+    };
+    let Some(model) = compilation.model().filter(is_deployed) else { return Vec::new() };
+
+    let mut mappings = Vec::new();
+    for process in &model.processes {
+        for (argument, mapping) in process.arguments.iter().zip(&process.mappings) {
+            mappings.extend(mapping.map(|id| (&model.mapping_macros[id.index()], argument)));
+        }
+    }
+
+    let mut finder = Finder { compilation, model, scope, mappings, found: Vec::new() };
+    finder.crashes();
+    finder.budgets();
+    finder.requests();
+    finder.capacities();
+    finder.timing();
+    finder.user_code();
+    finder.absent_processes();
+    finder.found
+}
+
+/// Returns the lines that end the report, which are none if there is no assumption.
+pub(super) fn text(assumptions: &[Assumption]) -> String {
+    let heading = if assumptions.is_empty() { "" } else { "assumed, but not enforced in production:\n" };
+    let lines = assumptions.iter().map(|assumption| format!("    {}\n", assumption.message));
+    std::iter::once(heading.to_owned()).chain(lines).collect()
+}
+
+pub(super) fn json(assumptions: &[Assumption]) -> Json {
+    assumptions.iter().map(|Assumption { kind, message }| json!({ "kind": kind, "message": message })).collect()
+}
+
+struct Finder<'m> {
+    compilation: &'m Compilation,
+    model: &'m Model,
+    scope: &'m Scope<'m>,
+    /// The macro and the argument of each `mapping` clause.
+    mappings: Vec<(&'m MappingMacro, &'m Argument)>,
+    found: Vec<Assumption>,
+}
+
+impl<'m> Finder<'m> {
+    fn crashes(&mut self) {
+        let layout = if self.scope.has_cluster { "" } else { ", in the default layout" };
+        let message = match self.scope.crash_count {
+            0 if self.uses(Standard::Crash).is_empty() => "no node crashes (see `--crashes`)".to_owned(),
+            0 => "processes crash only in the model's crash branches (see `--crashes`)".to_owned(),
+            1 => format!("at most 1 node crash{layout}"),
+            count => format!("at most {count} node crashes{layout}"),
+        };
+        self.add("crashes", message);
+    }
+
+    fn budgets(&mut self) {
+        let budgets: BTreeSet<_> = self.mappings.iter().filter_map(|(mapping, _)| mapping.budget).collect();
+        for budget in budgets {
+            let macros = self.names(|mapping| mapping.budget == Some(budget));
+            self.add("budget", format!("the faults of {macros} stay within {}", self.declaration(budget)));
+        }
+    }
+
+    fn requests(&mut self) {
+        for (mapping, argument) in self.uses(Standard::Requests) {
+            let clause = self.quote(mapping.span);
+            let count = match argument {
+                Argument::Ref(variable, ..) => self.declaration(*variable),
+                Argument::Value(count) => self.quote(count.span),
+                _ => continue,
+            };
+            self.add("requests", format!("clients send requests as {clause} does, with the count {count}"));
+        }
+    }
+
+    fn capacities(&mut self) {
+        for (mapping, _) in self.uses(Standard::BoundedLink) {
+            let verb = match &self.scope.blocked_writes {
+                Some(blocked) if blocked.contains(&mapping.span) => "blocked",
+                Some(_) => continue,
+                None => "may have blocked",
+            };
+            self.add("capacity", format!("queues stay within {}, which {verb} a send", self.quote(mapping.span)));
+        }
+
+        let unbounded = [Standard::ReliableLink, Standard::DurableLink, Standard::Broadcast];
+        if !self.scope.has_cluster && unbounded.into_iter().any(|link| !self.uses(link).is_empty()) {
+            self.add("capacity", "no queue reaches the capacity of its link (see `--cluster`)".to_owned());
+        }
+    }
+
+    fn timing(&mut self) {
+        if !self.uses(Standard::Lease).is_empty() {
+            self.add("clocks", "clocks drift by at most the lease's `drift_percent`, and never stop".to_owned());
+        }
+    }
+
+    fn user_code(&mut self) {
+        for (mapping, _) in self.uses(Standard::Call) {
+            self.add("resource", format!("the service returns only the results of {}", self.quote(mapping.span)));
+        }
+
+        let own = self.names(|mapping| mapping.standard.is_none() && mapping.seam.is_none());
+        if !own.is_empty() {
+            self.add("resource", format!("the bound resources behave like {own}"));
+        }
+    }
+
+    fn absent_processes(&mut self) {
+        let plain = self.model.processes.iter().filter(|process| !self.model.is_instance(process));
+        let mut names: Vec<&str> = plain.map(|process| &*process.name).collect();
+        names.extend(self.scope.unplaced.iter().map(String::as_str));
+
+        if !names.is_empty() {
+            self.add("process", format!("the environment plays the processes that no node runs: {}", names.join(", ")));
+        }
+    }
+
+    fn add(&mut self, kind: &'static str, message: String) {
+        let assumption = Assumption { kind, message };
+        if !self.found.contains(&assumption) {
+            self.found.push(assumption);
+        }
+    }
+
+    fn uses(&self, standard: Standard) -> Vec<(&'m MappingMacro, &'m Argument)> {
+        self.mappings.iter().copied().filter(|(mapping, _)| mapping.standard == Some(standard)).collect()
+    }
+
+    /// Lists the names of the applied mapping macros that `is_wanted` accepts.
+    fn names(&self, is_wanted: impl Fn(&MappingMacro) -> bool) -> String {
+        let wanted = self.mappings.iter().filter(|(mapping, _)| is_wanted(mapping));
+        let names: BTreeSet<&str> = wanted.map(|(mapping, _)| &*mapping.name).collect();
+        Vec::from_iter(names).join(", ")
+    }
+
+    /// Returns a variable with its initial value, in which a lone constant has its configured value.
+    fn declaration(&self, variable: VariableId) -> String {
+        let variable = self.model.variable(variable);
+        let Initial::Value(initial) = &variable.initial else { return format!("`{}`", variable.name) };
+
+        let mut value = self.excerpt(initial.span);
+        if let (ExprKind::Constant(_), Some(configuration)) = (&initial.kind, self.compilation.configuration()) {
+            let configured = configuration.values().find(|(name, _)| *name == value);
+            value = configured.map_or(value, |(_, configured)| configured.to_string());
+        }
+        format!("`{} = {value}`", variable.name)
+    }
+
+    fn quote(&self, span: Span) -> String {
+        format!("`{}`", self.excerpt(span))
+    }
+
+    fn excerpt(&self, span: Span) -> String {
+        let words: Vec<_> = self.compilation.sources().slice(span).split_whitespace().collect();
+        let line = words.join(" ");
+        let more = if line.chars().nth(MAX_QUOTE_LEN).is_some() { "…" } else { "" };
+        format!("{line:.MAX_QUOTE_LEN$}{more}")
+    }
+}
