@@ -45,6 +45,18 @@ const KEYS: &[ExpectationKey] = &[
         form: "NAME = VALUE …",
         meaning: "the values of the constants for a run, if the model has no configuration file",
     },
+    ExpectationKey {
+        folder: "environment",
+        name: "states",
+        form: "NUMBER",
+        meaning: "TLC's number of distinct states",
+    },
+    ExpectationKey {
+        folder: "environment",
+        name: "verdict",
+        form: "success | deadlock | liveness",
+        meaning: "TLC's verdict",
+    },
     ExpectationKey { folder: "plain", name: "unexplored", form: "REASON", meaning: "why only TLC explores the model" },
     ExpectationKey {
         folder: "errors",

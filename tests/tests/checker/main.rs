@@ -9,6 +9,7 @@ mod counter;
 mod diagnosed;
 mod differences;
 mod dumped;
+mod environment;
 mod explained;
 mod explored;
 mod extended;

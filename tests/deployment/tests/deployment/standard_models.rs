@@ -85,7 +85,7 @@ fn a_bounded_link_blocks_a_step_that_sends_too_much() {
 
 #[test]
 fn retransmission_is_live_despite_losses_early_timeouts_and_crashes() {
-    assert_holds("tally", &[], 284);
+    assert_holds("tally", &[], 465);
     assert_violates("tally", &[("await timeout;", "await FALSE;")], "AllAnswered");
 }
 
@@ -103,7 +103,7 @@ fn a_crash_loses_a_variable_that_is_not_durable() {
 
 #[test]
 fn a_failure_detector_ends_the_wait_for_a_crashed_worker() {
-    assert_holds("scatter", &[], 276);
+    assert_holds("scatter", &[], 504);
     assert_violates("scatter", &[("await suspected[w];", "await FALSE;")], "deadlock");
 }
 
@@ -125,7 +125,7 @@ fn a_lossy_broadcast_may_miss_a_receiver() {
 
 #[test]
 fn a_lease_is_exclusive_only_if_both_sides_follow_the_protocol() {
-    assert_holds("tenure", &[], 474);
+    assert_holds("tenure", &[], 682);
     assert_violates("tenure", &[("granted := m.round = round;", "granted := TRUE;")], "Exclusive");
     assert_violates("tenure", &[("await expired;", "skip;")], "Exclusive");
     assert_violates("tenure", &[("expired := TRUE;", "")], "Exclusive");
