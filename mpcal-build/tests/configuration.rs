@@ -2,6 +2,7 @@
 //! specifications. The expected values are those of TLC.
 #![cfg(feature = "cli")]
 
+mod crashes;
 mod project;
 
 use project::Project;

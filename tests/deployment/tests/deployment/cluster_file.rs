@@ -170,6 +170,44 @@ mod program {
     }
 
     #[tokio::test]
+    async fn the_scheduler_finishes_its_jobs_after_each_node_is_killed() -> Result<()> {
+        let directory = tempfile::tempdir()?;
+        let file = directory.path().join("cluster.toml");
+        let mut text = "resources.poll.duration = '50ms'\nresources.leases.duration = '1s'\n".to_owned();
+        for id in 0..3 {
+            text += &format!("[[node]]\nname = 'n{id}'\naddress = '{}'\nprocesses = [{id}]\n", free_address()?);
+        }
+        std::fs::write(&file, text)?;
+
+        let start = async |name: &str, environment: Option<(&str, &str)>| {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_sched"));
+            Program::start(command.arg("--cluster").arg(&file).args(["--node", name]).envs(environment)).await
+        };
+        let next_token = async |worker: &mut Program| {
+            let line = line_with(&mut worker.output, "started").await?;
+            anyhow::Ok(line.rsplit(' ').next().unwrap_or_default().parse::<i64>()?)
+        };
+
+        let mut coordinator = start("n0", Some(("SCHED_JOBS", "a b c"))).await?;
+        line_with(&mut coordinator.output, "accepted job 3").await?;
+        let mut first = start("n1", Some(("SCHED_STALL", "1"))).await?;
+        let mut second = start("n2", Some(("SCHED_STALL", "1"))).await?;
+        let old_token = next_token(&mut first).await?.max(next_token(&mut second).await?);
+
+        // `kill` sends SIGKILL. Both workers are in the middle of a job.
+        coordinator.child.kill().await?;
+        first.child.kill().await?;
+        let mut coordinator = start("n0", None).await?;
+        second.child.kill().await?;
+        let mut first = start("n1", None).await?;
+        assert!(next_token(&mut first).await? > old_token);
+
+        let _second = start("n2", None).await?;
+        assert_eq!(line_with(&mut coordinator.output, "finished").await?, "finished 3 jobs");
+        Ok(())
+    }
+
+    #[tokio::test]
     async fn a_node_survives_a_kill_follows_its_peer_and_serves_metrics() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let (file, own, metrics) = (directory.path().join("cluster.toml"), free_address()?, free_address()?);

@@ -1,0 +1,86 @@
+//! Tests of `verify --cluster`.
+
+use super::{project, MEMORY, MESSAGES, PASSED};
+use crate::project::Project;
+
+const VERIFY: &str = "verify --cluster cluster.toml m.tla";
+
+/// Peers that each broadcast twice before they receive.
+const EXCHANGE: &str = r"---- MODULE m ----
+EXTENDS Naturals, Sequences, TLC
+CONSTANTS Peers, MaxLosses
+(* --mpcal M {
+  import DurableLink, Broadcast, LossyLink, LossyBroadcast;
+  \* @durable
+  archetype Peer(ref net[_], ref all) {
+    first: all := [peer \in Peers \ {self} |-> 1];
+    second: all := [peer \in Peers \ {self} |-> 2];
+    third: await net[self] = 1;
+    fourth: await net[self] > 0;
+  }
+  variables net = [peer \in Peers |-> <<>>]; losses = MaxLosses;
+  process (p \in Peers) == instance Peer(ref net[_], ref net) mapping @1[_] via DurableLink mapping @2 via Broadcast;
+} *)
+====";
+
+/// Adds a cluster file with the given `settings`, and a node for each list of processes.
+fn deployed(project: Project, nodes: &[&str], settings: &str) -> Project {
+    let node = |(n, processes)| format!("{{ name = 'n{n}', address = '127.0.0.1:0', processes = [{processes}] }}");
+    let nodes: Vec<_> = nodes.iter().enumerate().map(node).collect();
+
+    std::fs::write(project.path("cluster.toml"), format!("node = [{}]\n{settings}", nodes.join(", "))).unwrap();
+    project
+}
+
+fn exchange(model: &str) -> Project {
+    Project::new(&[("m.tla", model), ("m.cfg", "CONSTANTS Peers = {a, b} MaxLosses = 0")])
+}
+
+#[test]
+fn the_processes_of_a_node_crash_together() {
+    let verify = format!("{VERIFY} --crashes 1");
+    let together = |configuration| deployed(project(MEMORY, configuration), &["'counter', 3"], "");
+
+    together("INVARIANT RunsTwice").expect(&verify, 1, "NodeCrash({1, 2, 3})");
+    together("PROPERTY Lockstep").expect(&verify, 0, PASSED);
+}
+
+#[test]
+fn a_file_that_a_node_refuses_is_refused() {
+    for (nodes, settings, reason) in [
+        (&["1, 2", "3"][..], "", "share the variable `entries`"),
+        (&["1, 2, 3, 4"], "", "the model has no process 4"),
+        (&["1, 2, 3"], "constants.N = 1", "`N` is not a constant that production uses"),
+        (&["1, 2, 3"], "resources.tick.capacity = 1", "`tick` is not a resource"),
+        (&["1, 2, 3"], "dta = 'logs'", "cluster.toml:2:1"),
+    ] {
+        deployed(project(MEMORY, ""), nodes, settings).expect(VERIFY, 2, reason);
+    }
+}
+
+#[test]
+fn the_constants_are_those_of_the_cluster() {
+    let settings = "constants.Peers = ['east', 'west']\nmailboxes.secret_file = 'absent'";
+    let project = deployed(exchange(&EXCHANGE.replace("\\* @durable", "")), &["'east', 'west'"], settings);
+    project.expect(VERIFY, 0, "Peers = {east, west}");
+    project.expect(&format!("{VERIFY} --crashes 1"), 1, "NodeCrash({east, west})");
+
+    deployed(exchange(EXCHANGE), &["'p'"], "constants.Peers = 2").expect(VERIFY, 2, "needs a value like {a, b}");
+}
+
+#[test]
+fn a_full_link_blocks_or_loses() {
+    let single =
+        EXCHANGE.replace(r"all := [peer \in Peers \ {self} |-> 2]", r"with (to \in Peers \ {self}) { net[to] := 2; }");
+    let lossy = EXCHANGE
+        .replace("via DurableLink", "via LossyLink(ref losses)")
+        .replace("via Broadcast", "via LossyBroadcast(ref losses)");
+
+    for model in [EXCHANGE, &single, &lossy] {
+        deployed(exchange(model), &["'a'", "'b'"], "resources.net.capacity = 1").expect(VERIFY, 1, "deadlock");
+        deployed(exchange(model), &["'a'", "'b'"], "resources.net.capacity = 2").expect(VERIFY, 0, PASSED);
+    }
+
+    let overflowing = deployed(project(MESSAGES, "INVARIANT KeepsLast"), &["1", "2"], "mailboxes.inbox_capacity = 1");
+    overflowing.expect(VERIFY, 1, "KeepsLast is violated");
+}
