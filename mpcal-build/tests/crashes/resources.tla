@@ -24,7 +24,8 @@ EXTENDS Naturals, Sequences, TLC
     wait:
       await service[1].status = "ok";
     watch:
-      await suspected[1] /\ expired;
+      await suspected[1];
+      await expired;
   }
 
   variables

@@ -69,4 +69,5 @@ NeverGranted == 1 \in DOMAIN leases => leases[1] = {}
 NeverDown == ~down[1]
 
 HasBudget == faults >= 0
+\* @crashes: 0;
 =============================================================================

@@ -12,6 +12,7 @@ mod diagnostics;
 mod expressions;
 mod format;
 mod names;
+mod node_crashes;
 mod oracle;
 mod pgo;
 mod plain;

@@ -54,11 +54,8 @@ impl Lint<'_> {
         let mut lost = uses::changed_variables(self.model, &self.normal.archetypes[archetype]);
         lost.retain(|variable| self.storage.parameter(*variable).is_none() && self.storage.loses(*variable));
 
-        // At the first label, a process has nothing to lose unless it comes back with changed variables.
         let Some(first) = self.sections.first() else { return };
-        let is_start_affected = !lost.is_empty() && self.jumps_to(&Jump::Label(first.label)).is_some();
-        let own = self.sections.iter().skip(usize::from(!is_start_affected));
-        let mut missing = own.filter(|section| !self.has_branch(section, &lost)).chain(self.called_sections());
+        let mut missing = self.without_branch(&lost, !lost.is_empty()).chain(self.called_sections());
 
         let Some(section) = missing.next() else { return };
         let name = self.model.archetypes[archetype].name;
@@ -71,7 +68,7 @@ impl Lint<'_> {
     }
 
     fn check_termination(&self, out: &mut Diagnostics) {
-        let Some(last) = self.jumps_to(&Jump::Done) else { return };
+        let Some(last) = self.final_section() else { return };
         let archetype = &self.model.archetypes[self.storage.process.archetype.index()];
 
         let message = format!("a restart of `{}` after `Done` is not checked", archetype.name);
@@ -96,9 +93,9 @@ impl Lint<'_> {
         let is_own = writes.all(|access| access.indices.iter().all(|index| matches!(index.kind, ExprKind::SelfId)));
         let is_reported = parameter.index_count == 0 && self.calls_restart();
         let lost = HashSet::from_iter((!is_reported).then_some(parameter.parameter));
-        let has_no_branch = self.storage.is_durable
-            && (self.jumps_to(&Jump::Done).is_some() || self.called_sections().next().is_some());
-        if is_own && !has_no_branch && self.sections.iter().all(|section| self.has_branch(section, &lost)) {
+        let has_no_branch =
+            self.storage.is_durable && (self.final_section().is_some() || self.called_sections().next().is_some());
+        if is_own && !has_no_branch && self.without_branch(&lost, true).next().is_none() {
             return;
         }
 
@@ -122,12 +119,30 @@ impl Lint<'_> {
         super::link_across_crash::first_restart(self.model, self.storage.process).is_some()
     }
 
-    /// Returns `true` if `section` has, in every state, a crash branch that restarts the process and resets `lost`.
-    fn has_branch(&self, section: &Section, lost: &HashSet<VariableId>) -> bool {
-        let target = if self.storage.is_durable { section.label } else { self.sections[0].label };
-        self.offers_crash(&section.block, target, lost)
+    /// Returns the sections that need a crash branch that resets `lost`, and have none. `has_state` is `false` if the
+    /// process can lose only its label.
+    fn without_branch<'s>(
+        &'s self,
+        lost: &'s HashSet<VariableId>,
+        has_state: bool,
+    ) -> impl Iterator<Item = &'s Section> {
+        // At the first label, a process has nothing to lose unless it comes back with changed variables.
+        let is_start_affected = has_state && self.sections.iter().any(|section| self.loops_back(&section.block, lost));
+
+        self.sections.iter().skip(usize::from(!is_start_affected)).filter(move |section| {
+            let target = if self.storage.is_durable { section.label } else { self.sections[0].label };
+            !self.offers_crash(&section.block, target, lost)
+        })
     }
 
+    /// Returns `true` if `block` can jump to the first label other than in a crash branch.
+    fn loops_back(&self, block: &Block, lost: &HashSet<VariableId>) -> bool {
+        let first = self.sections[0].label;
+        (ends_at(block, &Jump::Label(first)) && !self.offers_crash(block, first, lost))
+            || live_blocks(&block.end).into_iter().any(|inner| self.loops_back(inner, lost))
+    }
+
+    /// Returns `true` if `block` has, in every state, a crash branch that resets `lost` and jumps to `target`.
     fn offers_crash(&self, block: &Block, target: Symbol, lost: &HashSet<VariableId>) -> bool {
         let backing = |id| self.storage.parameter(id).map(|parameter| parameter.backing);
         let is_pure = |step: &Step| {
@@ -154,13 +169,12 @@ impl Lint<'_> {
         }
     }
 
-    /// Returns the last section of the archetype that can jump to `target`.
-    fn jumps_to(&self, target: &Jump) -> Option<&Section> {
-        fn reaches(block: &Block, target: &Jump) -> bool {
-            matches!(&block.end, End::Goto(jump) | End::Call(_, _, Some(jump)) if jump == target)
-                || live_blocks(&block.end).into_iter().any(|inner| reaches(inner, target))
+    /// Returns the last section in which the process can terminate.
+    fn final_section(&self) -> Option<&Section> {
+        fn terminates(block: &Block) -> bool {
+            ends_at(block, &Jump::Done) || live_blocks(&block.end).into_iter().any(terminates)
         }
-        self.sections.iter().rfind(|section| reaches(&section.block, target))
+        self.sections.iter().rfind(|section| terminates(&section.block))
     }
 
     /// Returns the first section of each procedure that the archetype calls. A procedure cannot restart its process.
@@ -175,6 +189,10 @@ impl Lint<'_> {
         }
         called.into_iter().filter_map(|procedure| self.normal.procedures[procedure].sections.first())
     }
+}
+
+fn ends_at(block: &Block, target: &Jump) -> bool {
+    matches!(&block.end, End::Goto(jump) | End::Call(_, _, Some(jump)) if jump == target)
 }
 
 /// Returns the branches of `end`, without the exit of a `while (TRUE)`.
