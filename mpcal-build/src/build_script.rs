@@ -94,6 +94,7 @@ pub struct Config {
     untyped: bool,
     unoptimized: bool,
     deployment: bool,
+    specialize_operators: bool,
     pub(crate) deny: Vec<String>,
     no_multiple_writes: bool,
     in_macro: bool,
@@ -180,6 +181,13 @@ impl Config {
         self
     }
 
+    /// Types each use of an operator separately, so that the operator does not merge the record types of its callers.
+    /// The comment `\* @specialize` in a model has the same effect, also for commands such as `mpcal-build diff`.
+    pub fn specialize_operators(&mut self, on: bool) -> &mut Self {
+        self.specialize_operators = on;
+        self
+    }
+
     /// Turns warnings with the given diagnostic code into errors.
     ///
     /// # Examples
@@ -252,7 +260,8 @@ impl Config {
         let reader = |module: &str| self.read_module(module, path.parent(), inputs);
         Ok(Compilation::with_reader(model, &reader, self.options(configuration))
             .with_scenario(self.scenario.clone())
-            .with_deployment(self.deployment))
+            .with_deployment(self.deployment)
+            .with_specialized_operators(self.specialize_operators))
     }
 
     /// Starts a compilation of a model whose source text is already in memory. The TLA+ modules that the model uses are
@@ -267,7 +276,8 @@ impl Config {
         let reader = |module: &str| self.read_module(module, directory, inputs);
         Ok(Compilation::with_reader(model, &reader, options)
             .with_scenario(self.scenario.clone())
-            .with_deployment(self.deployment))
+            .with_deployment(self.deployment)
+            .with_specialized_operators(self.specialize_operators))
     }
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.

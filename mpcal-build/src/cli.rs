@@ -104,6 +104,9 @@ struct Cli {
     /// Make it an error to assign a variable twice on one path through a critical section.
     #[arg(long, global = true)]
     no_multiple_writes: bool,
+    /// Type each use of an operator separately, as the annotation `@specialize` does.
+    #[arg(long, global = true)]
+    specialize_operators: bool,
     /// The format of diagnostics, which go to standard error, and of the results of `verify` and `trace`.
     #[arg(long, global = true, value_enum, default_value_t = MessageFormat::Human)]
     message_format: MessageFormat,
@@ -184,6 +187,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     };
     let mut config = Config::new();
     config.no_multiple_writes(cli.no_multiple_writes);
+    config.specialize_operators(cli.specialize_operators);
     config.may_extend =
         matches!(cli.command, Command::Verify(_) | Command::Walk(_) | Command::Tlc(_) | Command::ExplainTrace(_));
     #[cfg(feature = "explore")]

@@ -71,6 +71,7 @@ mod logs;
 mod messages;
 mod recording;
 mod replicas;
+mod request_ids;
 mod schedule;
 mod search;
 

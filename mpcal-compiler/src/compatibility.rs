@@ -25,6 +25,7 @@
 
 mod findings;
 mod interface;
+mod opaque_sets;
 mod pairing;
 mod processes;
 mod resolution;
@@ -179,6 +180,7 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
             let found = processes::findings((&old_typed.model, old_sources), (&new_typed.model, new_sources));
             comparison.findings.extend(found);
         }
+        comparison.findings.extend(opaque_sets::findings(&old_typed.model, &new_typed.model, &comparison.subjects));
         comparison.findings.sort_by_key(|finding| finding.area);
         comparison
     }))

@@ -19,6 +19,7 @@ mod environment;
 mod scenario;
 #[cfg(feature = "interpret")]
 pub(crate) mod spec;
+mod specialization;
 mod translation;
 
 use std::collections::HashMap;
@@ -111,6 +112,7 @@ pub struct Compilation {
     options: Options,
     /// `true` if the Rust module has a deployment even if the model does not imply one.
     deployment: bool,
+    specializes_operators: bool,
     scenario: crate::ir::scenario::Scenario,
     sources: Sources,
     parsed: QueryResult<ParsedModel>,
@@ -215,6 +217,7 @@ impl Compilation {
             checkable: OnceLock::new(),
             rust: OnceLock::new(),
             deployment: false,
+            specializes_operators: false,
             scenario: Default::default(),
         }
     }
@@ -312,21 +315,6 @@ impl Compilation {
             Some(Trees { model, normal })
         };
         self.memoize(&self.normal, find).ok()
-    }
-
-    /// Returns the normal form after specialization, which makes all operators first-order and top-level.
-    ///
-    /// In the result, no operator takes another operator as an argument. An operator receives the outer names that it
-    /// captures as extra parameters.
-    #[must_use]
-    pub fn specialized(&self) -> Option<&Trees> {
-        let find = |out: &mut Diagnostics| {
-            let Trees { mut model, mut normal } = self.with_assertions(out)?;
-            model.is_closed = self.options.closed;
-            specialize::specialize(&mut model, &mut normal);
-            Some(Trees { model, normal })
-        };
-        self.memoize(&self.specialized, find).ok()
     }
 
     /// Returns the normal form after monomorphization and type inference, together with the inferred types.

@@ -6,6 +6,7 @@
 //! * `scenario`: the crashes, layout and link capacities that a translation adds.
 //! * `storage`: the node on which each variable lives, and what a crash loses.
 //! * `environment`: the choices that mapping macros leave to the environment.
+//! * `observed`: the local variables and labels that mapping macros read.
 //! * `trees`: a resolved model bundled with its normal form.
 //! * `types`: the static types that inference assigns.
 //! * `layout`: the encodings of those types, for comparing two versions of a model.
@@ -19,6 +20,7 @@ pub(crate) mod alpha_rename;
 pub(crate) mod environment;
 pub(crate) mod layout;
 pub(crate) mod normal;
+pub(crate) mod observed;
 pub(crate) mod opaque;
 pub(crate) mod origins;
 pub(crate) mod regions;

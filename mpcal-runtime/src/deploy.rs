@@ -368,6 +368,9 @@ impl<M: Wiring> Deployment<M> {
         for embedding in &self.embeddings {
             plan.embed(embedding(constants, &plan)?)?;
         }
+
+        let embedded_sets = plan.embedded.iter().flat_map(|model| &model.plan.opaque_sets);
+        plan.opaque_sets = M::OPAQUE_SETS.iter().chain(embedded_sets).copied().collect();
         Ok((plan, identity))
     }
 

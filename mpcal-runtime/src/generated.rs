@@ -22,12 +22,14 @@ use crate::{Error, StepResult};
 mod archetype;
 mod indexed;
 mod memo;
+mod mirrored;
 mod own_variable;
 mod state_schema;
 
 pub use archetype::*;
 pub use indexed::Indexed;
 pub use memo::Memo;
+pub use mirrored::{Mirrored, StatePart};
 pub use own_variable::{OwnVariable, Variable};
 pub use state_schema::{state_schema, FrameSchema};
 

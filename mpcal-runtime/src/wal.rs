@@ -25,6 +25,7 @@ mod entry;
 mod files;
 mod format2;
 mod log_file;
+mod opaque_sets;
 mod read;
 mod record;
 mod recovery;
@@ -39,7 +40,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
@@ -222,6 +223,7 @@ struct WalInner {
     failure: Notify,
     catalog: Catalog,
     migrations: Migrations,
+    opaque_sets: OnceLock<Arc<opaque_sets::SetHistory>>,
     deferred: DeferredQueue,
     /// `true` if some resource could not be opened from this log. A program upgrade must then stay reversible, so
     /// closing the log does not write the new schemas and converted values of the resources that did open. The previous
@@ -506,6 +508,7 @@ impl WalInner {
             failure: Notify::new(),
             catalog: Catalog::new(found.resources),
             migrations: Migrations::default(),
+            opaque_sets: OnceLock::new(),
             deferred: DeferredQueue::default(),
             has_refused: AtomicBool::new(false),
             torn: found.torn,

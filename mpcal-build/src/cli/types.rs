@@ -6,6 +6,9 @@ use super::files::print;
 use super::{report, Exit, MessageFormat};
 use crate::Config;
 
+const MERGED_TYPES: &str =
+    "the uses of an operator share their types; to separate them, add the comment `\\* @specialize`";
+
 /// Print the types that the compiler infers for each model.
 ///
 /// Types are written in Apalache's notation. `Value` is the dynamic type, which is used where no single static type
@@ -23,7 +26,13 @@ pub(super) struct Types {
 impl Types {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let print_types = |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
-            Ok(compilation) => print(&compilation.types().unwrap_or_default(), format).err().unwrap_or(Exit::Success),
+            Ok(compilation) => {
+                let listing = compilation.types().unwrap_or_default();
+                if compilation.with_specialized_operators(true).types().is_some_and(|other| other != listing) {
+                    report::note(format, MERGED_TYPES);
+                }
+                print(&listing, format).err().unwrap_or(Exit::Success)
+            }
             Err(exit) => exit,
         };
         self.files.iter().map(print_types).max().unwrap_or(Exit::Success)

@@ -109,6 +109,8 @@ pub(super) struct Problem<'m> {
     logs: Logs<'m>,
     causality: Causality<'m>,
     contradiction: OnceCell<Option<Contradiction>>,
+    /// A step that repeats the id of a request, which the search must not take.
+    repeated_id: Option<Contradiction>,
 }
 
 impl<'m> Problem<'m> {
@@ -117,7 +119,8 @@ impl<'m> Problem<'m> {
         let causality = Causality::new(model, recording, &logs, &open);
         let plain = |n| model.program().plain_globals(model.process(n));
         let reads_open = (0..logs.steps.len()).map(|n| plain(n).iter().any(|at| open[usize::from(*at)])).collect();
-        Ok(Self { model, open, reads_open, initial, logs, causality, contradiction: OnceCell::new() })
+        let repeated_id = super::request_ids::find_repeated(model, &logs);
+        Ok(Self { model, open, reads_open, initial, logs, causality, contradiction: OnceCell::new(), repeated_id })
     }
 
     /// Returns the sending and the receiving step of each message.
@@ -128,7 +131,7 @@ impl<'m> Problem<'m> {
     fn contradiction(&self) -> Option<&Contradiction> {
         let find =
             || contradiction::find(self.model, (&self.logs, &self.causality.messages), &self.initial, &self.open);
-        self.contradiction.get_or_init(find).as_ref()
+        self.contradiction.get_or_init(find).as_ref().or(self.repeated_id.as_ref())
     }
 }
 

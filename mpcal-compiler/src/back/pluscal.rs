@@ -37,6 +37,7 @@ mod marks;
 mod merge;
 mod observe;
 pub(crate) mod pretty;
+mod process_state;
 pub(crate) mod scope;
 pub(crate) mod section;
 mod simultaneous_assignment;
@@ -123,11 +124,16 @@ pub(crate) fn translate(
             pretty::write_line(4, &format!("{declaration};"), &mut text);
         }
     }
-    for span in &block.definition_spans {
+
+    // `pcal.trans` accepts only one `define` section.
+    let written = block.definition_spans.iter().map(|span| source.model().aligned(*span));
+    let definitions: Vec<_> = lowered.definitions.iter().cloned().chain(written).collect();
+    if !definitions.is_empty() {
         text.push_str("  define {\n");
-        layout::indent(&source.model().aligned(*span), 4, &mut text);
+        definitions.iter().for_each(|definition| layout::indent(definition, 4, &mut text));
         text.push_str("  }\n");
     }
+
     for (n, procedure) in lowered.procedures.iter().enumerate() {
         let parameters = pretty::list(procedure.parameters.iter().map(|v| declaration(&cx, *v)));
         text.push('\n');

@@ -47,6 +47,7 @@ mod macro_globals;
 mod mapped_resources;
 mod message_names;
 mod methods;
+mod mirrors;
 mod name_allocator;
 mod names;
 mod opaque;

@@ -9,6 +9,7 @@ use mpcal_values::Value;
 use super::context::EvalContext;
 use super::direct::{is_name, mentions, Direct, Elements};
 use super::inputs::Input;
+use super::request_ids::Numbering;
 use super::section::PathStop;
 use crate::ir::normal::Step;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind};
@@ -24,6 +25,8 @@ pub(super) struct Replay {
     pub(super) read: Option<Value>,
     /// `true` if no `yield` of that read can override another one.
     pub(super) yields_once: bool,
+    /// The numbering of the requests, if that read is one of `Requests`.
+    pub(super) numbering: Option<Numbering>,
     /// The elements that the first `with` statements of each path must choose.
     pub(super) hints: Vec<Value>,
     /// The number of hints that the current path has used.
@@ -41,7 +44,7 @@ impl<'r> EvalContext<'r> {
     /// Executes `with (bound \in set)`, which the steps in `rest` follow.
     pub(super) fn replay_pick(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<(), PathStop> {
         let element = match self.forced_element(bound, rest)?.or_else(|| self.forced_function(bound, set, rest)) {
-            Some(element) if self.contains(set, &element)? => element,
+            Some(element) if self.contains(set, &element)? || self.is_renumbered_choice(set, &element)? => element,
             Some(_) => return Err(PathStop::Blocked),
             None => self.choose_element(bound, set, rest)?,
         };
@@ -99,7 +102,7 @@ impl<'r> EvalContext<'r> {
         })
     }
 
-    fn contains(&self, set: &Expr, element: &Value) -> Result<bool, PathStop> {
+    pub(super) fn contains(&self, set: &Expr, element: &Value) -> Result<bool, PathStop> {
         if let Ok(is_member) = Direct::new(self).contains(set, element) {
             return Ok(is_member);
         }

@@ -163,7 +163,8 @@ impl<'r> EvalContext<'r> {
     }
 
     /// Returns the effect of the current execution path: the assigned global variables and the new process state.
-    pub(super) fn transition(&self) -> Transition {
+    pub(super) fn transition(&mut self) -> Transition {
+        self.update_mirrors();
         let globals = self.old_values.iter().map(|(at, _)| (*at, self.globals[*at as usize].clone())).collect();
         Transition { globals, process: self.process.clone() }
     }

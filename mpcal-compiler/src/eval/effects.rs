@@ -209,6 +209,7 @@ impl<'r> EvalContext<'r> {
                 self.assign(Span::default(), *variable, indices, stored?)?;
             }
         } else {
+            self.replay_mut().numbering = self.program.numbering(*variable, Some(*mapping));
             let replay = self.replay_mut();
             (replay.read, replay.yields_once) = (Some(recorded.clone()), yields_once(&body.read));
             let read = self.mapping(*variable, indices.clone(), None, &body.read);

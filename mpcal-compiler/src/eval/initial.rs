@@ -53,6 +53,8 @@ impl<'p> InitialStates<'p> {
                 own.add_process(declaration, id)?;
             }
         }
+
+        own.states.iter_mut().for_each(|state| program.fill_mirrors(state));
         Ok(own)
     }
 

@@ -27,6 +27,10 @@ impl Program {
     #[must_use]
     pub fn translated(&self, state: &StateView<'_>, with_procedures: bool) -> Vec<(&str, Value)> {
         let mut all: Vec<_> = self.globals().zip(state.globals.iter().copied().cloned()).collect();
+        all.retain(|(name, _)| {
+            self.model.observed.mirrors.iter().all(|m| *self.model.variable(m.global).name != **name)
+        });
+
         for ObservedName { name, what } in &self.names.observed {
             let is_variable = !matches!(what, Observation::Identifiers | Observation::Everything);
             if is_variable

@@ -11,6 +11,7 @@ mod mapping;
 mod markers;
 mod modules;
 mod names;
+mod observed;
 mod overrides;
 mod properties;
 mod restart;
@@ -278,7 +279,9 @@ impl<'a> Resolver<'a, '_> {
         }
         let archetypes: HashMap<Symbol, usize> =
             block.archetypes.iter().enumerate().map(|(n, a)| (a.name.text, n)).collect();
-        for p in &block.processes {
+        self.macros.variables = observed::ProcessVariables::of(block);
+        for (position, p) in block.processes.iter().enumerate() {
+            self.macros.variables.process = position;
             let process = match &p.kind {
                 ProcessKind::Instance(i) => self.instance(p, i, &archetypes),
                 ProcessKind::Plain(variables, body) => Some(self.plain_process(p, variables, body)),

@@ -128,6 +128,10 @@ pub struct Model {
     pub(crate) regions: super::regions::Regions,
     /// The choices that mapping macros leave to the environment.
     pub(crate) environment: super::environment::Environment,
+    /// The state of processes that mapping macros read.
+    pub(crate) observed: super::observed::ObservedState,
+    /// `true` if each use of an operator is typed separately.
+    pub(crate) specializes_operators: bool,
     /// One more than the largest [`ExprId`].
     pub expr_count: u32,
 }

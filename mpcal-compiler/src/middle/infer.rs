@@ -32,6 +32,7 @@ mod kinds;
 mod naming;
 mod narrow;
 mod notation;
+mod process_ids;
 mod recursive_types;
 mod rules;
 mod show;

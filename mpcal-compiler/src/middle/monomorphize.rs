@@ -4,6 +4,9 @@
 //! operator gets dynamic or union types. This pass copies such an operator for every call, infers types again, and
 //! merges the copies that have the same signature.
 
+mod conflict;
+mod per_use;
+
 use std::collections::HashMap;
 
 use crate::ir::alpha_rename::AlphaRenamer;
@@ -29,6 +32,10 @@ const MAX_COPIES: usize = 2_000;
 /// Replaces each operator that is called with several different types by copies, one for each combination of parameter
 /// and result types. The calls in `model` and in its normal form, `normal`, are redirected to the copies.
 pub(crate) fn monomorphize(model: &mut Model, normal: &mut Normal) {
+    if model.specializes_operators {
+        per_use::specialize(model, normal);
+    }
+
     for _ in 0..MAX_ROUNDS {
         let types = infer(&mut model.clone(), normal);
         let polymorphic = find_polymorphic(model, normal, &types);

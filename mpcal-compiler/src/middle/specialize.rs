@@ -18,6 +18,7 @@ mod error_label;
 mod folds;
 mod globals;
 mod lifting;
+mod mirrors;
 mod program_counter;
 mod random;
 mod reads;
@@ -49,6 +50,7 @@ const MAX_COPIES: usize = 1_000;
 pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
     error_label::add_error_sections(normal);
     program_counter::program_counter(model, normal);
+    mirrors::add_mirrors(model, normal);
     globals::pass_globals(model, normal);
     let mut cx = Specializer { model, copies: HashMap::new(), point_operators: HashMap::new() };
     // The operator list is a worklist: specializing one operator can append more.

@@ -112,6 +112,7 @@ impl NodeCore {
         let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::from(error).about(format!("cannot open {}", path.display())))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
+        wal.declare_opaque_sets(self.plan.opaque_sets.clone());
         Ok(resources.wal.insert(wal).clone())
     }
 

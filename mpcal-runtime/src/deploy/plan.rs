@@ -11,6 +11,7 @@ use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
 use super::selection::Selection;
+use crate::value::opaque::renaming::SetDescription;
 use crate::value::Value;
 
 /// The result of a survey. A process is identified by its position in `processes`.
@@ -39,6 +40,8 @@ pub(super) struct Plan {
     /// The patterns that the program replaces, each with its replacement.
     pub(super) stored_names: BTreeMap<String, String>,
     pub(super) embedded: Vec<EmbeddedModel>,
+    /// The opaque sets of the model and of its embedded models.
+    pub(super) opaque_sets: Vec<SetDescription>,
 }
 
 pub(super) struct PlannedProcess {

@@ -5,6 +5,7 @@
 //! needs. When a node *starts*, the same code opens the resources of that node's processes and skips the others.
 
 mod adapters;
+mod initial;
 mod links;
 mod locals;
 mod standard;
@@ -16,6 +17,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use self::adapters::Unopened;
+pub use self::initial::initial_value;
 pub use self::locals::DurableLocals;
 #[cfg(feature = "deploy")]
 pub(super) use self::standard::Port;
@@ -23,7 +25,7 @@ pub(super) use self::standard::{service_factory, Console, ServiceFactory};
 pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
 use super::cluster::ResourceSettings;
-use super::error::{list, BoxError, Error, Result};
+use super::error::{BoxError, Error, Result};
 use super::node::{NodeCore, Target, FINAL_STATE};
 use super::plan::{Claim, Plan, PlannedProcess};
 pub use crate::__deployment as deployment;
@@ -40,6 +42,7 @@ pub use crate::standard::ClientHandle;
 use crate::standard::Own;
 pub use crate::txn::binding::erased::Erased;
 use crate::txn::mapping::MappingMacro;
+pub use crate::value::opaque::renaming::SetDescription;
 use crate::value::{Atom, Data, Eval, Str, Value};
 
 /// A model with generated wiring. It is implemented for the model's `Variables`.
@@ -49,6 +52,9 @@ pub trait Wiring: Model<Constants: Any + Clone> {
 
     /// The checker-only constants that have an arbitrary value, because the model's configuration gives them none.
     const PLACEHOLDERS: &'static [&'static str] = &[];
+
+    /// The sets whose elements are bound to Rust types.
+    const OPAQUE_SETS: &'static [SetDescription] = &[];
 
     /// Returns the constants of the model's configuration, or `None` if it lacks one that production uses.
     fn checked() -> Option<Self::Constants>;
@@ -157,20 +163,6 @@ pub struct NodeWiring<'a> {
 impl<'a> NodeWiring<'a> {
     pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
         Self { mode, bindings, count: 0 }
-    }
-
-    /// Returns all variables of the model if its mapping macros run in memory. Otherwise returns `None`, and evaluates
-    /// nothing, because the initial values may depend on checker-only constants.
-    pub fn variables<M: Wiring>(&self, constants: &M::Constants) -> Result<Option<M>> {
-        let variables = self.bindings.is_in_memory.then(|| M::new(constants)).transpose();
-        variables.map_err(|cause| match M::PLACEHOLDERS {
-            [] => Error::from(cause),
-            names => Error::new(format!(
-                "cannot evaluate the initial values for `in_memory`: {cause}; they may depend on a checker-only \
-                 constant that has no value: assign {} in the model's `.cfg` file",
-                list(names)
-            )),
-        })
     }
 
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.

@@ -126,6 +126,12 @@ pub trait Archetype: Send + 'static {
     /// Returns the local state mutably, so that the caller can roll it back or replace it.
     fn state_mut(&mut self) -> &mut Self::State;
 
+    /// Reacts to a state that was recovered from a log, before the first step.
+    #[doc(hidden)]
+    fn on_recovery(&self) -> crate::value::Eval<()> {
+        Ok(())
+    }
+
     /// Returns `true` if the step at the current label can neither block nor access a resource.
     ///
     /// Such a step is never rolled back, so the driver does not copy the state before it.

@@ -5,6 +5,7 @@ use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use super::opaque_sets::{self, Renamings};
 use super::{Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal};
 use crate::value::{Data, Schema};
 
@@ -108,15 +109,27 @@ impl Wal {
         types: &ResourceTypes,
         make: impl FnOnce(Option<&mut ResourceContent>, Option<&Converter<'_>>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
+        let history = self.opaque_sets_for(types);
+        let mut renaming_check = Ok(());
         let make_and_record = |content: Option<&mut ResourceContent>| {
             let stored = content.as_ref().and_then(|content| content.descriptor.clone());
             let content = content.filter(|content| !content.is_empty());
             let is_stored = content.is_some();
             let converter = if is_stored { types.converter(stored.as_deref())? } else { None };
-            let resource = make(content, converter.as_ref())?;
-            if stored.as_ref() != Some(types.descriptor()) {
+
+            let open = || make(content, converter.as_ref());
+            let (resource, renamings) = match history {
+                Some(history) => history.convert(open),
+                None => (open(), Renamings::new()),
+            };
+            let resource = resource?;
+
+            // Dropping the resource needs the catalog's lock, so the error must wait until that is released.
+            renaming_check = opaque_sets::check(name, &renamings);
+            let is_converted = converter.is_some() || !renamings.is_empty();
+            if renaming_check.is_ok() && (is_converted || stored.as_ref() != Some(types.descriptor())) {
                 let mut entries = vec![Entry::descriptor(name, types.descriptor())];
-                if let Some(emit) = converter.and_then(|_| resource.capture()) {
+                if let Some(emit) = is_converted.then(|| resource.capture()).flatten() {
                     emit(&mut |change| entries.push(Entry::of(name, change)));
                 }
                 self.0.deferred.push(entries, is_stored);
@@ -124,7 +137,7 @@ impl Wal {
             Ok(resource)
         };
         let claimed = self.0.catalog.claim(name, Some(types.descriptor().clone()), make_and_record);
-        claimed.inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
+        renaming_check.and(claimed).inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
     }
 
     /// Releases `name`, and keeps the resource's content for the next resource with that name. Every resource must call

@@ -133,6 +133,11 @@ impl ResourceTypes {
         &self.encoded
     }
 
+    /// Returns `true` if a part of the resource's current types is the dynamic `Value`.
+    pub(super) fn has_dynamic_part(&self) -> bool {
+        self.current.schemas.iter().flatten().any(has_dynamic_part)
+    }
+
     /// Returns a converter that upgrades the resource's logged values to the types of the running program. Returns
     /// `None` if the values need no conversion.
     ///

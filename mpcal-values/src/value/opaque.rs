@@ -7,6 +7,8 @@
 mod codec;
 pub(crate) mod name;
 pub mod readable;
+#[doc(hidden)]
+pub mod renaming;
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};

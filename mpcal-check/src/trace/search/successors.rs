@@ -174,6 +174,10 @@ impl<'m> TraceSearch<'m> {
             return (Vec::new(), false);
         };
         let (accesses, event) = (step.accesses(), Event::new(n, cut[n] as usize));
+        if self.problem.repeated_id.as_ref().is_some_and(|repeated| repeated.step == event) {
+            return (Vec::new(), false);
+        }
+
         let state = self.with_open_reads(n, state, &accesses);
         let cost = |access, before: &[Value], after: &[Value]| {
             self.problem.causality.messages.cost(event, access, &self.read_counts, [before, after])

@@ -1,4 +1,4 @@
-//! Hoisting: turns the process-local variables that procedures use into global variables.
+//! Hoisting: turns the process-local variables that procedures or mapping macros use into global variables.
 //!
 //! A `ref` argument may be a local variable of the calling process, but a PlusCal procedure can access only global
 //! variables. Hoisting does not change the resulting TLA+. For a local variable `x = e` of the processes in `S`,
@@ -17,7 +17,7 @@ use crate::ir::resolved::{Expr, ExprKind, Initial, Variable, VariableId};
 /// Returns, for each process, the local variables that must become global so that procedures can access them. The
 /// result is in the order of `lowered.processes`.
 pub(super) fn variables_to_hoist(lowered: &LoweredAlgorithm) -> Vec<Vec<VariableId>> {
-    let mut used = HashSet::new();
+    let mut used: HashSet<_> = super::process_state::variables(lowered).into_iter().map(|(_, id)| id).collect();
     for procedure in &lowered.procedures {
         collect_used_variables(&procedure.sections, &mut used);
     }

@@ -67,6 +67,8 @@ pub(crate) struct LoweredAlgorithm {
     /// The text to print for each process-local variable that was made global so that procedures can access it. For a
     /// set of processes, `x` is printed as `x[self]`.
     pub(crate) hoisted_spellings: HashMap<VariableId, Symbol>,
+    /// The text of the operators that the translation adds to the `define` section.
+    pub(crate) definitions: Vec<String>,
     /// The names that are off limits for locally bound names, such as `with` variables, anywhere in the generated code.
     /// TLA+ does not allow a bound name to shadow another name.
     pub(crate) reserved_names: HashSet<String>,
@@ -179,6 +181,7 @@ pub(crate) fn lower(
         is_folded: Cell::new(false),
         hoisted: Vec::new(),
         hoisted_spellings: HashMap::new(),
+        definitions: Vec::new(),
         reserved_names: HashSet::new(),
         action_positions: HashMap::new(),
         symbols: Vec::new(),
@@ -207,6 +210,7 @@ pub(crate) fn lower(
     tail_calls::fix_parameter_restoration(&mut lowered.procedures);
     let hoisted = hoist::variables_to_hoist(&lowered);
     symbols::assign(&mut lowered, scope, &hoisted.iter().flatten().copied().collect());
+    super::process_state::spell(&mut lowered, scope);
     super::bound_names::rename(&mut lowered);
     hoist::declare(&mut lowered, &hoisted, out);
     (!out.has_errors()).then_some(lowered)

@@ -145,9 +145,10 @@ impl Emitter<'_> {
         let custom = slots.filter(|slot| slot.standard.is_none()).filter_map(|slot| slot.mapping);
         let markers: BTreeSet<_> = custom.map(|id| self.marker_name(id)).collect();
         let wires = instances.iter().map(|instance| self.wire(instance, &instances)).collect();
-        let (initial, wire) = self.with_initial_values(&ident(&types.take("InitialValues", "")), &instances, &wires);
+        let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
         let (model, constants) = (&*self.model.name, self.constant_sources());
         let ProductionMethods { check, identity, .. } = self.production_methods();
+        let opaque_sets = self.opaque_set_list();
         quote! {
             #deployment
             #(#handles)*
@@ -155,6 +156,7 @@ impl Emitter<'_> {
             #initial
             impl rt::wiring::Wiring for Variables {
                 const NAME: &'static str = #model;
+                #opaque_sets
 
                 #constants
 
@@ -357,6 +359,7 @@ impl Emitter<'_> {
                 quote!(#archetype::new(#own_id, constants, parameters)?),
             ),
         };
+        let (mirrors, new) = self.with_mirrors(instance, all, new);
         let durable = instance.storage.durable_locals.iter().map(|local| self.model.variable(*local));
         let durable = durable.map(|local| (&*local.name, self.name(&local.name)));
         let durable: Vec<_> =
@@ -369,7 +372,8 @@ impl Emitter<'_> {
                 process.spawn(archetype);
             },
         };
-        let body = quote!(if let Some(mut process) = node.process(#name, &#id) { #(#arguments)* #bind #spawn });
+        let body =
+            quote!(if let Some(mut process) = node.process(#name, &#id) { #(#arguments)* #bind #mirrors #spawn });
         let constants = Scope::of_constants(rust!(constants));
         match &process.selves {
             Initial::Element(e) => {

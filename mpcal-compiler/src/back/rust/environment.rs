@@ -304,6 +304,8 @@ impl Emitter<'_> {
                 quote!(#name::new(#own_id, constants, parameters)?),
             ),
         };
+        let instance = self.mirrored(n, instance);
+
         // The body of an algorithm without processes has no fairness of its own: the algorithm's fairness applies.
         let fairness = if matches!(p.selves, Initial::None) { Fairness::Unfair } else { p.fairness };
         match fairness {

@@ -83,6 +83,14 @@ impl<'m> Emitter<'m> {
         }
     }
 
+    /// Generates the constant of `Wiring` that lists the opaque sets, if the model has any.
+    pub(super) fn opaque_set_list(&self) -> Option<TokenStream> {
+        let sets = &self.model.annotations.opaque;
+        let aliases = sets.iter().map(|set| self.opaque_name(set.name));
+        (!sets.is_empty())
+            .then(|| quote!(const OPAQUE_SETS: &'static [rt::wiring::SetDescription] = &[#(#aliases::SET),*];))
+    }
+
     /// Reports each place where production would need the elements of an opaque set.
     pub(super) fn reject_enumerated_opaque_sets(&self) {
         if self.model.annotations.opaque.is_empty() {

@@ -11,6 +11,7 @@
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use super::observed::ProcessVariables;
 use super::usage::Usage;
 use super::{passed, stmt, MappingSide, Resolver, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
@@ -32,6 +33,7 @@ pub(super) struct Macros {
     /// The standard macro whose body is being resolved, with the `via` clause that uses it. The module's own names are
     /// invisible in such a body.
     pub(super) in_standard: Option<(Standard, Span)>,
+    pub(super) variables: ProcessVariables,
 }
 
 /// The meaning of a template's parameter in one expansion.
@@ -147,11 +149,17 @@ impl Resolver<'_, '_> {
         (read, write)
     }
 
-    /// Resolves a value argument of a mapping macro, which may read `self` and the global variables.
+    /// Resolves a value argument of a mapping macro, which may read `self`, `pc` and global and local variables.
     fn macro_argument(&mut self, argument: &ast::Expr) -> Expr {
         self.scope = vec![(Symbol::from("self"), ScopeEntry::SelfId)];
         self.scope.extend(self.globals.iter().map(|(name, id)| (*name, ScopeEntry::Shared(Some(*id)))));
-        self.expr(argument)
+
+        self.macros.variables.are_visible = true;
+        let argument = self.expr(argument);
+        self.macros.variables.are_visible = false;
+
+        self.require_process_ids(&argument);
+        argument
     }
 
     /// Reports that a standard macro needs a module that the model does not extend. `via` is the macro's clause.
@@ -211,7 +219,9 @@ impl Resolver<'_, '_> {
             write,
             ..template
         });
-        self.macros.expansions.insert(key, id);
+        if !std::mem::take(&mut self.macros.variables.depends_on_process) {
+            self.macros.expansions.insert(key, id);
+        }
         Some(id)
     }
 

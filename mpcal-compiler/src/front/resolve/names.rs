@@ -66,7 +66,7 @@ impl Resolver<'_, '_> {
         if matches!(&**name, "pc" | "stack" | "ProcSet") {
             return ExprKind::Opaque(*name, "it is a name of the PlusCal translation");
         }
-        self.unknown(name, span)
+        self.process_variable(*name, span).unwrap_or_else(|| self.unknown(name, span))
     }
 
     pub(super) fn operator(&mut self, symbol: &'static str, args: &[&ast::Expr], span: Span) -> ExprKind {

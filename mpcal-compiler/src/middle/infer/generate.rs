@@ -67,6 +67,8 @@ pub(super) struct Generator<'m> {
     pub(super) bounds: Vec<TypeId>,
     pub(super) constants: Vec<TypeId>,
     pub(super) selves: Vec<TypeId>,
+    /// The type of `self` in each procedure.
+    pub(super) procedure_selves: Vec<TypeId>,
     /// The result type of each operator.
     pub(super) results: Vec<TypeId>,
     pub(super) refs: HashMap<VariableId, RefTypeVars>,
@@ -121,6 +123,7 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
         bounds,
         constants,
         selves,
+        procedure_selves: Vec::new(),
         results,
         refs: HashMap::new(),
         uses: Vec::new(),
@@ -133,6 +136,7 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
     };
     cx.model(untyped);
     cx.solver.solve();
+    cx.widen_procedure_selves();
     // A parameter that is only read or only written gets the same type in both directions.
     let calls = call_parameters(cx.input.model);
     for (_, r) in cx.refs.clone().into_iter().filter(|(parameter, _)| !calls.contains(parameter)) {
@@ -183,6 +187,7 @@ impl Generator<'_> {
             }
         }
         self.standard_constraints(&model);
+        self.mirror_constraints(&model);
         for g in &model.globals {
             self.initial(&model, *g);
         }
@@ -196,6 +201,7 @@ impl Generator<'_> {
         }
         for (n, p) in model.procedures.iter().enumerate() {
             self.self_type = self.solver.fresh();
+            self.procedure_selves.push(self.self_type);
             for v in p.locals.iter().chain(&p.parameters) {
                 self.initial(&model, *v);
             }
@@ -362,10 +368,15 @@ impl Generator<'_> {
             self.solver.require_same(types.write, r.write);
         }
         let own_type = self.self_type;
-        // The processes that share an expansion may have identifiers of different types.
+        // The processes that share a macro may have identifiers of different types.
         match (self_type, is_expansion) {
-            (Some(shared), true) => return self.solver.flow(shared, own_type),
-            (Some(shared), false) => return self.solver.try_unify(shared, own_type),
+            (Some(shared), _) if self.share_self(mapping, shared) => return,
+            (Some(shared), _) => {
+                let key = (mapping, variable, r.indices.len());
+                self.uses.retain(|u| (u.mapping, u.variable, u.types.indices.len()) != key);
+                self.self_type = self.solver.fresh_supertype(shared);
+                self.solver.flow(self.self_type, own_type);
+            }
             (None, true) => self.self_type = self.solver.fresh_supertype(own_type),
             (None, false) => {}
         }

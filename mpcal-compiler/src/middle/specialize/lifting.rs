@@ -4,11 +4,12 @@ use std::collections::{HashMap, HashSet};
 
 use crate::ir::resolved::{BoundId, Expr, ExprId, ExprKind, Model};
 
-/// Returns `true` if `e` is a `LET` whose definitions must be lifted to top-level operators. That is so in two cases:
+/// Returns `true` if `e` is a `LET` whose definitions must be lifted to top-level operators. That is so in three cases:
 ///
 /// * A definition is recursive or higher-order.
 /// * A definition has parameters, and is used by a `LAMBDA` or inner `LET` that is itself lifted. Lifted code can
 ///   capture only values, so it could not otherwise call the definition.
+/// * Operators are typed per use, and each definition is called more than once.
 pub(super) fn must_lift(model: &Model, e: &Expr) -> bool {
     decide(model, e, &mut HashMap::new())
 }
@@ -42,9 +43,18 @@ fn decide(model: &Model, e: &Expr, memo: &mut HashMap<ExprId, bool>) -> bool {
         }
         _ => false,
     };
-    let answer = stands_alone || !operators.is_empty() && e.any(&mut captures);
+    let is_specialized = model.specializes_operators && definitions.iter().all(|d| is_called_twice(e, d.bound));
+    let answer = stands_alone || is_specialized || !operators.is_empty() && e.any(&mut captures);
     memo.insert(e.id, answer);
     answer
+}
+
+fn is_called_twice(e: &Expr, name: BoundId) -> bool {
+    let mut call_count = 0;
+    e.any(&mut |e| {
+        call_count += usize::from(matches!(e.kind, ExprKind::CallBound(callee, _) if callee == name));
+        call_count > 1
+    })
 }
 
 fn mentions(e: &Expr, names: &HashSet<BoundId>) -> bool {

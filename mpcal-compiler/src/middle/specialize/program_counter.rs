@@ -6,8 +6,9 @@
 //!
 //! `ProcSet` becomes the union of all process identifiers. `pc` becomes a global variable that each critical section
 //! writes last, so expressions see its value from the start of the step. In a model with procedures or archetype
-//! instances, `pc` stays an opaque expression that only TLC can evaluate.
+//! instances, only mapping macros can read `pc`, through a [mirror](super::mirrors).
 
+use super::mirrors::each_macro_expr;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -37,13 +38,14 @@ fn is_named(e: &Expr, name: &str) -> bool {
     matches!(&e.kind, ExprKind::Opaque(text, _) if **text == *name)
 }
 
-fn mentions(model: &Model, normal: &Normal, name: &str) -> bool {
+fn mentions(model: &Model, normal: &mut Normal, name: &str) -> bool {
     let inside = |e: &Expr| e.any(&mut |e| is_named(e, name));
     let starts = |v: &Variable| matches!(&v.initial, Initial::Value(e) | Initial::Element(e) if inside(e));
     let mut found = model.operators.iter().any(|o| inside(&o.body)) || model.variables.iter().any(starts);
     for section in normal.archetypes.iter().flat_map(|b| &b.sections) {
         section.block.each_expr(&mut |e| found |= inside(e));
     }
+    each_macro_expr(normal, &mut |e| found |= inside(e));
     found
 }
 
@@ -98,6 +100,7 @@ fn replace(model: &mut Model, normal: &mut Normal, name: &str, by: OperatorId) {
     for section in normal.archetypes.iter_mut().flat_map(|b| &mut b.sections) {
         section.block.each_expr_mut(&mut |e| call(e, name, by));
     }
+    each_macro_expr(normal, &mut |e| call(e, name, by));
 }
 
 fn call(e: &mut Expr, name: &str, by: OperatorId) {

@@ -63,6 +63,7 @@ impl<A: Archetype> DurableLocals<A> {
             let value = of(self.archetype.state_mut());
             let stored = Durable::new(&core.wal()?, &stored_name, value.clone())?;
             *value = stored.load();
+            self.archetype.on_recovery()?;
             core.provide(process.position, name, Variable::of_durable(&stored));
             self.locals.push(Box::new(Field { stored, of }));
         }

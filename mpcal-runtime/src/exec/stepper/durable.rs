@@ -102,6 +102,8 @@ impl<A: Archetype> Stepper<A> {
         if !is_new {
             return Err(name_in_use(name));
         }
+        archetype.on_recovery().map_err(io::Error::other)?;
+
         let store = Some(StateStore { cell, encode: |name, state| Entry::whole(name, state) });
         Ok(Self { store, ..Self::new(archetype) })
     }

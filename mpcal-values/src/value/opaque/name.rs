@@ -15,6 +15,7 @@ use serde::de::{Error, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::renaming::current_set;
 use super::Format;
 use crate::{Str, Value};
 
@@ -207,6 +208,6 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     }
     deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
         Encoded::Plain(name) => Str::from(name),
-        Encoded::Opaque(parts) => parts.name(),
+        Encoded::Opaque(parts) => Parts { set: current_set(parts.set, parts.format, parts.payload), ..parts }.name(),
     }))
 }

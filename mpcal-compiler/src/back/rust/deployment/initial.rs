@@ -2,7 +2,7 @@
 //!
 //! These are the values of plain variables, the values whose domains give the indices of standard resources, and the
 //! values that these or a process's arguments mention. All others may depend on checker-only constants, which have no
-//! meaningful value in production, so a node evaluates them only if it runs the mapping macros in memory.
+//! meaningful value in production, so a node evaluates one only if a mapping macro that runs in memory uses it.
 
 use std::collections::HashSet;
 
@@ -11,10 +11,13 @@ use quote::quote;
 
 use super::{uses, Instance, Slot};
 use crate::back::rust::environment::VariableField;
+use crate::back::rust::expression::TemplatePart;
+use crate::back::rust::macro_globals::globals_of;
+use crate::back::rust::name_allocator::NameSet;
 use crate::back::rust::names::ident;
 use crate::back::rust::{production, Emitter};
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Standard};
+use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Standard, VariableId};
 
 /// Returns `true` if the resource of `standard` needs the domain of its variable. `has_fixed_keys` is `true` if the
 /// indices at which the process has inboxes or timers are known when it starts.
@@ -59,6 +62,11 @@ fn initial_value<'m>(model: &'m Model, argument: &'m Argument) -> Option<&'m Exp
 }
 
 impl Slot<'_> {
+    /// Returns `true` if the parameter has no default resource, so that its mapping macro may run in memory.
+    fn may_run_in_memory(&self) -> bool {
+        self.mapping.is_some() && matches!(self.standard, None | Some(Standard::Call))
+    }
+
     /// Returns `true` if the default resource needs the domain of the variable's initial value.
     pub(super) fn needs_domain(&self) -> bool {
         !self.types.indices.is_empty() && self.standard.is_some_and(|kind| needs_domain(kind, self.keys.is_some()))
@@ -66,39 +74,44 @@ impl Slot<'_> {
 }
 
 impl Emitter<'_> {
-    /// Generates the body of `Wiring::wire` around `wires`, and the struct `name` if they use any initial values. In
-    /// `wires`, `self` has these values, and `variables` is an `Option<Variables>`.
+    /// Generates the structs for the initial values that `wires` use, and the body of `Wiring::wire`. In `wires`, `self`
+    /// has the values that every node needs, and the optional `variables` has those of the macros that run in memory.
     pub(super) fn with_initial_values(
         &self,
-        name: &Ident,
+        type_names: &mut NameSet,
         instances: &[Instance<'_>],
         wires: &TokenStream,
     ) -> (TokenStream, TokenStream) {
-        let needed = self.needed_fields(instances);
-        let variables = quote!(let variables = node.variables::<Self>(constants)?;);
-        if needed.is_empty() {
-            return (quote!(), quote!(#variables #wires Ok(())));
-        }
-        let (names, types): (Vec<_>, Vec<_>) = needed.iter().map(|field| (&field.name, &field.field_type)).unzip();
-        let values = needed.iter().map(|field| &field.initial);
-        let initializers = needed.iter().map(VariableField::initializer);
-        let item = quote! {
-            /// The variables whose initial values a node needs.
-            struct #name {
-                #(#names: #types,)*
-            }
-            impl #name {
-                fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-                    if let Some(all) = variables {
-                        return Ok(Self { #(#names: all.#names.clone()),* });
-                    }
-                    #(let #names = #values;)*
-                    Ok(Self { #(#initializers),* })
-                }
+        let name = ident(&type_names.take("InitialValues", ""));
+        let needed = self.needed_fields(instances, false);
+        let names = needed.iter().map(|(_, field)| &field.name);
 
+        let mut items = TokenStream::new();
+        let mut setup = TokenStream::new();
+        let mut values = quote!(let values = #name::new(constants)?;);
+        let mut parameter = None;
+        if instances.iter().flat_map(|instance| &instance.slots).any(Slot::may_run_in_memory) {
+            let all = ident(&type_names.take("MacroVariables", ""));
+            items = self.values_struct(&all, &self.needed_fields(instances, true));
+            setup = quote!(let variables = node.macro_variables::<Self, _>(|| #all::new(constants))?;);
+            parameter = Some(quote!(variables: Option<#all>,));
+            values = quote! {
+                let values = match &variables {
+                    Some(all) => #name { #(#names: all.#names.clone()),* },
+                    None => #name::new(constants)?,
+                };
+            };
+        }
+        if needed.is_empty() {
+            return (items, quote!(#setup #wires Ok(())));
+        }
+
+        items.extend(self.values_struct(&name, &needed));
+        items.extend(quote! {
+            impl #name {
                 fn wire(
                     &self,
-                    variables: Option<Variables>,
+                    #parameter
                     constants: &::std::sync::Arc<Constants>,
                     node: &mut rt::wiring::NodeWiring<'_>,
                 ) -> rt::deploy::Result<()> {
@@ -106,22 +119,90 @@ impl Emitter<'_> {
                     Ok(())
                 }
             }
-        };
-        (item, quote!(#variables #name::new(variables.as_ref(), constants)?.wire(variables, constants, node)))
+        });
+        let argument = parameter.map(|_| quote!(variables,));
+        (items, quote!(#setup #values values.wire(#argument constants, node)))
     }
 
-    /// Returns the fields of `Variables` whose initial values a node needs, in declaration order.
-    fn needed_fields(&self, instances: &[Instance<'_>]) -> Vec<VariableField> {
+    /// Generates the struct `name`, whose constructor evaluates the initial values of `fields`.
+    fn values_struct(&self, name: &Ident, fields: &[(VariableId, VariableField)]) -> TokenStream {
+        let (names, types): (Vec<_>, Vec<_>) = fields.iter().map(|(_, field)| (&field.name, &field.field_type)).unzip();
+        let initializers = fields.iter().map(|(_, field)| field.initializer());
+        let values = fields.iter().map(|(id, VariableField { initial, .. })| {
+            if !initial.fails() {
+                return quote!(#initial);
+            }
+
+            let model = &*self.model.name;
+            let variable = &*self.model.variable(*id).name;
+            let result = initial.clone().into_result();
+            quote!(rt::wiring::initial_value(#model, #variable, || #result)?)
+        });
+
+        quote! {
+            /// Variables whose initial values a node needs.
+            struct #name {
+                #(#names: #types,)*
+            }
+            impl #name {
+                fn new(constants: &Constants) -> rt::Eval<Self> {
+                    #(let #names = #values;)*
+                    Ok(Self { #(#initializers),* })
+                }
+            }
+        }
+    }
+
+    /// Generates the statements that declare the mirrors of a process, and `archetype` with the upkeep of these.
+    pub(super) fn with_mirrors(
+        &self,
+        instance: &Instance<'_>,
+        all: &[Instance<'_>],
+        mut archetype: TokenStream,
+    ) -> (TokenStream, TokenStream) {
+        let mut declarations = TokenStream::new();
+        for mirror in &self.model.observed.mirrors {
+            let is_reader =
+                |slot: &Slot<'_>| slot.may_run_in_memory() && globals_of(slot.usage).contains(&mirror.global);
+            let is_written =
+                mirror.covers(instance.position) && all.iter().flat_map(|other| &other.slots).any(is_reader);
+            let name = &self.model.variable(mirror.global).name;
+
+            if is_written || instance.slots.iter().any(is_reader) {
+                let text = &**name;
+                declarations.extend(quote!(process.use_mirror(#text, #is_written);));
+            }
+            if is_written {
+                let field = self.name(name);
+                let part = self.mirrored_part(instance.position, mirror);
+                archetype =
+                    quote!(rt::Mirrored::on_node(#archetype, variables.as_ref().map(|all| &all.#field), #part)?);
+            }
+        }
+        (declarations, archetype)
+    }
+
+    /// Returns the variables whose initial values a node needs, in declaration order.
+    fn needed_fields(&self, instances: &[Instance<'_>], is_in_memory: bool) -> Vec<(VariableId, VariableField)> {
+        let runs_macro = |slot: &Slot<'_>| is_in_memory && slot.may_run_in_memory();
         let (mut globals, mut exprs, mut own) = (HashSet::new(), Vec::new(), Vec::new());
         for Instance { position, process, slots, .. } in instances {
             let parameters = &self.model.archetypes[process.archetype.index()].parameters;
             let values = parameters.iter().zip(&process.arguments).filter(|(parameter, _)| self.is_value(**parameter));
             exprs.extend(values.filter_map(|(_, argument)| initial_value(self.model, argument)));
-            for slot in slots.iter().filter(|slot| slot.mapping.is_none() || slot.needs_domain()) {
+            for slot in slots.iter().filter(|slot| slot.mapping.is_none() || slot.needs_domain() || runs_macro(slot)) {
                 globals.extend(slot.global);
                 exprs.extend(initial_value(self.model, slot.argument));
                 if let Argument::Value(e) = slot.argument {
-                    own.extend(self.own_variable(*position, process, slot.parameter, slot.mapping, e));
+                    let field = self.own_variable(*position, process, slot.parameter, slot.mapping, e);
+                    own.extend(field.map(|field| (slot.parameter, field)));
+                }
+            }
+
+            for global in slots.iter().filter(|slot| runs_macro(slot)).flat_map(|slot| globals_of(slot.usage)) {
+                globals.insert(global);
+                if let Initial::Value(e) | Initial::Element(e) = &self.model.variable(global).initial {
+                    exprs.push(e);
                 }
             }
         }
@@ -132,7 +213,7 @@ impl Emitter<'_> {
             e.each_child(&mut |child| pending.push(child));
         });
         let all = self.model.globals.iter().zip(self.globals());
-        all.filter(|(id, _)| globals.contains(*id)).map(|(_, field)| field).chain(own).collect()
+        all.filter(|(id, _)| globals.contains(*id)).map(|(id, field)| (*id, field)).chain(own).collect()
     }
 
     /// Generates the optional resource that runs the mapping macro of `slot` in memory.

@@ -64,7 +64,10 @@ impl MailboxWal {
                 if let Some(converter) = converter {
                     *message = converter.payload(message, None)?.into();
                 }
-                decode::<M>(message).ok_or_else(|| types.undecodable())?;
+                let decoded = decode::<M>(message).ok_or_else(|| types.undecodable())?;
+                if crate::value::opaque::renaming::is_active() {
+                    *message = crate::base::encoding::encode(&decoded).into();
+                }
             }
             let is_stored = AtomicBool::new(content.is_some());
             let store = MailboxStore { wal: self.wal.clone(), name: name.clone(), is_stored };

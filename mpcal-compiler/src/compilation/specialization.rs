@@ -1,0 +1,79 @@
+//! The queries of [`Compilation`] for the specialized form, from which types and Rust are derived.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use super::Compilation;
+use crate::back::pluscal;
+use crate::base::diagnostic::Diagnostics;
+use crate::base::symbol::Symbol;
+use crate::ir::resolved::{Argument, Process};
+use crate::ir::translated::RefArgument;
+use crate::ir::trees::Trees;
+use crate::middle::specialize::specialize;
+
+impl Compilation {
+    /// Types each use of an operator separately, so that the operator does not merge the record and enum types of its
+    /// callers. The comment `\* @specialize` in the model's file has the same effect.
+    #[must_use]
+    pub fn with_specialized_operators(self, on: bool) -> Self {
+        Self {
+            specializes_operators: on,
+            specialized: OnceLock::new(),
+            typed: OnceLock::new(),
+            declared_types: OnceLock::new(),
+            rust: OnceLock::new(),
+            ..self
+        }
+    }
+
+    /// Returns the normal form after specialization, which makes all operators first-order and top-level.
+    ///
+    /// In the result, no operator takes another operator as an argument. An operator receives the outer names that it
+    /// captures as extra parameters.
+    #[must_use]
+    pub fn specialized(&self) -> Option<&Trees> {
+        let find = |out: &mut Diagnostics| {
+            let Trees { mut model, mut normal } = self.with_assertions(out)?;
+            model.is_closed = self.options.closed;
+            model.specializes_operators =
+                self.specializes_operators || self.sources.model().text.lines().any(has_annotation);
+            specialize(&mut model, &mut normal);
+
+            if model.observed.mirrors.iter().any(|mirror| mirror.local.is_none()) {
+                model.observed.renamed_labels = self.renamed_labels(out)?;
+            }
+            Some(Trees { model, normal })
+        };
+        self.memoize(&self.specialized, find).ok()
+    }
+
+    /// Returns, for each process declaration, the labels that the translations rename, with their new names.
+    fn renamed_labels(&self, out: &mut Diagnostics) -> Option<Vec<Vec<(Symbol, Symbol)>>> {
+        let (file, modules) = self.files()?;
+        let Trees { model, normal } = self.normal()?;
+        let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
+
+        let mut renamed = Vec::new();
+        for (position, (process, own)) in model.processes.iter().zip(&names.labels).enumerate() {
+            let is_available = |argument: &RefArgument| argument.process == Some(position) || passes(process, argument);
+            let procedures = names.copies.iter().filter(|copy| copy.refs.iter().flatten().all(is_available));
+            let labels: BTreeMap<_, _> = procedures.flat_map(|copy| copy.labels.clone()).chain(own.clone()).collect();
+            renamed.push(labels.into_iter().filter(|(label, name)| label != name).collect());
+        }
+        Some(renamed)
+    }
+}
+
+/// Returns `true` if `process` passes the global variable of `wanted` with the same mapping macro.
+fn passes(process: &Process, wanted: &RefArgument) -> bool {
+    process.arguments.iter().zip(&process.mappings).any(|(argument, mapping)| {
+        matches!(argument, Argument::Ref(global, ..) if *global == wanted.variable) && *mapping == wanted.mapping
+    })
+}
+
+/// Returns `true` if `line` has a comment that consists of `@specialize`.
+fn has_annotation(line: &str) -> bool {
+    let comment = line.split_once("\\*").or_else(|| line.split_once("(*"));
+    comment.is_some_and(|(_, text)| text.trim().trim_end_matches([';', ' ', '*', ')']) == "@specialize")
+}
