@@ -56,6 +56,12 @@ fn each_link_loses_what_its_mailboxes_lose() {
 }
 
 #[test]
+fn a_computed_inbox_is_on_the_node_of_its_only_reader() {
+    let computed = MESSAGES.replace("net[self]", "net[2 + 0 * Len(received)]").replace("receiver = 2", "receiver = 3");
+    broken_by("{3}", &computed, "INVARIANT KeepsFirst");
+}
+
+#[test]
 fn a_logged_call_fails_and_any_other_is_forgotten() {
     broken_by("{1}", RESOURCES, "INVARIANT Succeeds");
     survives_a_crash(RESOURCES, "INVARIANT NoTimeout Forgets PROPERTY Ends");

@@ -22,6 +22,8 @@ pub(crate) enum Part<'s, 'm> {
     OwnInboxes {
         index_count: usize,
         has_tuple_keys: bool,
+        /// `true` if no other declaration reads the link. A link's only reader hosts all its inboxes.
+        is_only_reader: bool,
     },
 }
 
@@ -39,7 +41,10 @@ impl<'m> ProcessStorage<'m> {
             if parameter.delivery().is_some() {
                 let mut indices = users.flat_map(|user| &user.accesses).filter_map(|access| access.indices.first());
                 let has_tuple_keys = indices.any(|index| matches!(index.kind, ExprKind::Tuple(_)));
-                let own = Part::OwnInboxes { index_count: parameter.index_count, has_tuple_keys };
+                let reads = |other: &ParameterStorage<'_>| other.global == Some(global) && other.is_read();
+                let is_only_reader = all.iter().filter(|process| process.parameters.iter().any(reads)).count() == 1;
+
+                let own = Part::OwnInboxes { index_count: parameter.index_count, has_tuple_keys, is_only_reader };
                 claims.push(Claim { global, part: entries.unwrap_or(own), is_written: true });
             } else if parameter.is_plain() && users.any(|user| user.is_plain() && user.is_written()) {
                 claims.push(Claim { global, part: entries.unwrap_or(Part::Whole), is_written: parameter.is_written() });

@@ -88,10 +88,13 @@ impl CrashPrinter<'_> {
                 }
                 format!("{{{}}}", list(parts))
             }
-            Part::OwnInboxes { index_count, has_tuple_keys } => {
+            Part::OwnInboxes { index_count, has_tuple_keys, is_only_reader } => {
                 let link = self.initial_value(claim.global).unwrap_or(variable);
                 let inboxes = self.entries(&link, *index_count);
-                let is_own = format!("{}{} = self", inboxes.indices[0], if *has_tuple_keys { "[1]" } else { "" });
+                let mut is_own = format!("{}{} = self", inboxes.indices[0], if *has_tuple_keys { "[1]" } else { "" });
+                if *is_only_reader {
+                    is_own = format!("{} = {{self}} \\/ {is_own}", instance.ids);
+                }
                 inboxes.union(conditional(&[(is_own, format!("{{{}}}", inboxes.key(&name)))], "{}"))
             }
         }
