@@ -28,6 +28,7 @@ mod embedded;
 mod error;
 #[cfg(feature = "deploy")]
 mod json;
+mod links;
 mod node;
 mod plan;
 #[cfg(feature = "deploy")]
@@ -37,6 +38,7 @@ mod running;
 mod selection;
 #[cfg(feature = "signatures")]
 mod signatures;
+mod status;
 mod stored;
 #[doc(hidden)]
 pub mod wiring;
@@ -65,6 +67,7 @@ use self::running::Tasks;
 pub use self::running::{RunningCluster, RunningNode};
 #[cfg(feature = "signatures")]
 pub use self::signatures::Keyring;
+pub use self::status::ProcessStatus;
 pub use self::wiring::Variable;
 use self::wiring::{
     Argument, Binder, Bindings, Console, ConstantSource, Erased, Launches, Mode, NodeWiring, OwnIndex, ServiceFactory,
@@ -72,8 +75,10 @@ use self::wiring::{
 };
 use crate::base::identity::Identity;
 use crate::exec::node::Node;
+pub use crate::exec::probe::Activity;
 use crate::host::{self, Boxed, Channels, Listener};
 use crate::resource::Monitor;
+pub use crate::txn::explanation::{BlockedPath, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::value::Data;
 

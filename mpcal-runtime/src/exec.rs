@@ -4,5 +4,6 @@ pub(crate) mod archetype;
 pub(crate) mod driver;
 pub(crate) mod initial;
 pub(crate) mod node;
+pub(crate) mod probe;
 pub(crate) mod stepper;
 mod turn;

@@ -12,6 +12,7 @@ pub(crate) mod binding;
 pub(crate) mod cell;
 pub(crate) mod choice;
 pub(crate) mod durable;
+pub(crate) mod explanation;
 pub(crate) mod footprint;
 pub(crate) mod mapping;
 pub(crate) mod section;

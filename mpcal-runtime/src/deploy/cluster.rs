@@ -69,8 +69,12 @@ pub struct Settings {
     /// The time that a stopping node waits for its peers to take the messages that it has sent. Default: 5 s.
     pub drain: Duration,
     /// The time that a node whose processes have terminated waits for receivers that it has never reached, before it
-    /// starts to drain. Default: 60 s.
+    /// starts to drain. It fails if it holds durable messages and delivers none of them for this long. Default: 60 s.
     pub peer_wait: Duration,
+    /// The ids of durable messages that no process is to receive. The error of a failed step gives these ids.
+    ///
+    /// A node moves each such message to the directory `NAME.set-aside` beside its log.
+    pub set_aside: Vec<String>,
     /// `true` if a node accepts peers that run another version of the model, for a rolling upgrade. Default: `false`.
     pub accept_other_versions: bool,
     /// The settings of all links, including the secret and TLS. The model determines `delivery` and `model`.
@@ -112,6 +116,7 @@ impl Default for Settings {
             data: "data".into(),
             drain: Duration::from_secs(5),
             peer_wait: Duration::from_secs(60),
+            set_aside: Vec::new(),
             accept_other_versions: false,
             mailboxes: MailboxConfig::default(),
             log: WalConfig::default(),

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use super::cluster::{AnyCluster, NodeSpec, ResourceSettings};
 use super::error::{list, BoxError, Error, Result};
+use super::links::DurableLink;
 use super::plan::{Placement, Plan};
 use crate::base::identity::Identity;
 use crate::exec::node::{FinalState, StopHandle};
@@ -59,6 +60,10 @@ pub(super) struct NodeResources {
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
     /// The functions that wait until each receiver of a link's queued messages has been connected.
     pub(super) connection_waits: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
+    /// The durable links of all models, each with its name. Only the outermost model has these.
+    pub(super) durable_links: Vec<(String, Arc<dyn DurableLink>)>,
+    /// The lines that name the durable messages which failed steps have read.
+    pub(super) failure_notes: String,
     /// The functions that update an address book, given the address of each process.
     pub(super) address_books: Vec<AddressUpdate>,
     /// The cores of the embedded models, in the order of the plan.
@@ -89,7 +94,7 @@ impl NodeCore {
         self.placement[process] == Some(self.index)
     }
 
-    fn data(&self) -> &Path {
+    pub(super) fn data(&self) -> &Path {
         self.spec().data.as_deref().unwrap_or(&self.cluster.settings.data)
     }
 
@@ -156,7 +161,7 @@ impl NodeCore {
 
     /// Returns an address book for `channel` that follows the cluster's description. `receivers` has the process that
     /// each index stands for.
-    fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
+    pub(super) fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
         let peers: Peers<K> = Peers::new();
         let (book, channel) = (peers.clone(), self.qualified(channel));
         let mut known = vec![None; receivers.len()];
@@ -194,45 +199,15 @@ impl NodeCore {
         }
     }
 
-    /// Returns the node's mailboxes for the link over `variable`.
-    pub(super) fn mailboxes<K: Data, M: Data>(
-        &self,
-        variable: &str,
-        delivery: Delivery,
-        settings: &ResourceSettings,
-    ) -> Result<Mailboxes<K, M>> {
-        let open = || {
-            let receivers = self.plan.receivers(variable).into_iter();
-            let receivers: Vec<_> =
-                receivers.filter_map(|(index, process)| Some((K::from_value(&index).ok()?, process))).collect();
-            let local = receivers.iter().filter(|(_, process)| self.is_local(*process));
-            let local: Vec<K> = local.map(|(index, _)| index.clone()).collect();
-            let config = MailboxConfig { delivery, ..self.mailbox_config(settings) };
-            let peers = self.peers(variable, receivers);
-            let mut builder = Mailboxes::builder(&config).listener(self.listener(variable)?).local(local).peers(&peers);
-            builder = builder.model_name(self.model).accept_other_versions(self.cluster.settings.accept_other_versions);
-            builder = builder.max_message(settings.max_message.unwrap_or(0));
-            if delivery == Delivery::Durable {
-                builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
-            }
-            let mailboxes = builder.open()?;
-            self.drain(&mailboxes);
-            Ok::<_, Error>((delivery, mailboxes))
-        };
-        let (opened, mailboxes) = self.shared(&format!("the link {variable}"), open)?;
-        if opened != delivery {
-            let message = format!("`{variable}` is both a {opened} and a {delivery} link: map it in one way only");
-            return Err(Error::new(message));
-        }
-        Ok(mailboxes)
-    }
-
-    fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
+    pub(super) fn drain<K: Data, M: Message>(&self, mailboxes: &Mailboxes<K, M>) {
         let wait = |goal| {
             let mailboxes = mailboxes.clone();
             Box::new(move || {
                 let mailboxes = mailboxes.clone();
-                Box::pin(async move { mailboxes.reach(goal).await }) as Boxed<()>
+                Box::pin(async move {
+                    mailboxes.reach(goal).await;
+                    mailboxes.acknowledged().await;
+                }) as Boxed<()>
             })
         };
         let mut resources = self.resources.lock();

@@ -10,6 +10,7 @@ use super::aliasing::Alias;
 use super::cluster::{name_with_id, NodeSpec, ResourceSettings, Settings};
 use super::embedded::EmbeddedModel;
 use super::error::{list, Error, Result};
+use super::links::LinkPlan;
 use super::selection::Selection;
 use crate::value::opaque::renaming::SetDescription;
 use crate::value::Value;
@@ -29,6 +30,8 @@ pub(super) struct Plan {
     /// For each link's variable, the processes that use it. Such a process has the inbox whose index is its id, unless
     /// another process reads that inbox.
     pub(super) members: BTreeMap<&'static str, BTreeSet<usize>>,
+    /// The standard links, by their variables.
+    pub(super) links: BTreeMap<&'static str, LinkPlan>,
     /// For each name under which a resource can be configured, the settings that have an effect.
     pub(super) resources: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// The descriptions of the bindings that the program must supply and does not.
@@ -277,6 +280,11 @@ impl Plan {
     /// Returns the process that receives at each index of the link over `variable`.
     pub(super) fn receivers(&self, variable: &str) -> BTreeMap<Value, usize> {
         let mut receivers = self.inboxes.get(variable).cloned().unwrap_or_default();
+        if let Some(link) = self.links.get(variable).filter(|link| link.computed_readers.len() == 1) {
+            for (index, reader) in link.indices.iter().flatten().zip(link.computed_readers.iter().cycle()) {
+                receivers.entry(index.clone()).or_insert(*reader);
+            }
+        }
         for process in self.members.get(variable).into_iter().flatten() {
             receivers.entry(self.processes[*process].id.clone()).or_insert(*process);
         }

@@ -3,6 +3,7 @@
 mod arguments;
 mod console;
 mod prometheus;
+mod status;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -25,10 +26,12 @@ impl<M: Wiring> Deployment<M> {
     /// | `[--data DIR]` | runs all nodes in this process |
     /// | `--print-cluster [--base-port PORT]` | prints a cluster file for this machine |
     /// | `--cluster FILE [--node NAME] [--data DIR]` | runs one node |
+    /// | `… --set-aside ID,…` | also [sets durable messages aside](super::Settings::set_aside) |
     ///
     /// The function starts a tokio runtime, and logs to standard error as `RUST_LOG` says. Ctrl-C and `SIGTERM` shut
     /// the node down gracefully, and `SIGHUP` makes it read the peers from the cluster file again. Requests and replies
-    /// that no service handles are JSON lines on standard input and output.
+    /// that no service handles are JSON lines on standard input and output. `SIGUSR1` prints the
+    /// [status](NodeHandle::status) of the processes.
     ///
     /// The exit code is 0 after a graceful shutdown, 1 after a failure, and 2 for a wrong command line.
     ///
@@ -56,25 +59,44 @@ impl<M: Wiring> Deployment<M> {
                 self.check(&cluster)?;
                 print(&file::print::<M>(&cluster)?)
             }
-            Command::All { data } => {
+            Command::All { data, set_aside } => {
                 // Declared first, so that the directory is removed after the runtime has stopped.
                 let scratch = ScratchDirectory::new()?;
-                runtime()?.block_on(self.run_all(data.as_deref().unwrap_or(&scratch.0)))
+                runtime()?.block_on(self.run_all(data.as_deref().unwrap_or(&scratch.0), set_aside))
             }
-            Command::Node { cluster, node, data } => runtime()?.block_on(self.run_one(&cluster, node, data)),
+            Command::Node { cluster, node, data, set_aside } => {
+                runtime()?.block_on(self.run_one(&cluster, node, data, set_aside))
+            }
         }
     }
 
-    async fn run_all(&self, data: &Path) -> Result<()> {
-        let (cluster, console) = (self.loopback(0)?.data(data), Console::default());
+    async fn run_all(&self, data: &Path, set_aside: Vec<String>) -> Result<()> {
+        let status_requests = status::listen();
+        let mut cluster = self.loopback(0)?.data(data);
+        cluster.settings.set_aside = set_aside;
+
+        let console = Console::default();
         let mut running = self.start_all_with(&cluster, Some(&console)).await?;
-        console::attach(console, running.run()).await.map(drop)
+        let handles = running.nodes().iter().map(super::RunningNode::handle).collect();
+        tokio::select! {
+            ended = console::attach(console, running.run()) => ended.map(drop),
+            never = status::serve(status_requests, handles) => match never {},
+        }
     }
 
-    async fn run_one(&self, path: &Path, name: Option<String>, data: Option<PathBuf>) -> Result<()> {
+    async fn run_one(
+        &self,
+        path: &Path,
+        name: Option<String>,
+        data: Option<PathBuf>,
+        set_aside: Vec<String>,
+    ) -> Result<()> {
         // From here on, signals no longer kill the process, which may spend a while on recovery.
-        let (shutdown, hangups) = (process::shutdown_signal(), process::Hangups::new());
+        let (shutdown, hangups) = (process::shutdown_signal(), process::Signals::hangups());
+        let status_requests = status::listen();
+
         let mut cluster = self.load(path)?;
+        cluster.settings.set_aside = set_aside;
         let name = name.map_or_else(|| own_name(&cluster), Ok)?;
         let position = cluster.position(&name)?;
         let spec = &mut cluster.nodes[position];
@@ -88,6 +110,7 @@ impl<M: Wiring> Deployment<M> {
         let handle = node.handle();
         tokio::select! {
             ended = console::attach(console, node.run_until(shutdown)) => ended.map(drop),
+            never = status::serve(status_requests, vec![handle.clone()]) => match never {},
             never = self.reload_on(hangups, path, &handle) => match never {},
         }
     }
@@ -95,7 +118,7 @@ impl<M: Wiring> Deployment<M> {
     /// Updates the peers of `node` from the cluster file whenever the process receives `SIGHUP`.
     async fn reload_on(
         &self,
-        mut hangups: process::Hangups,
+        mut hangups: process::Signals,
         path: &Path,
         node: &NodeHandle<M::Constants>,
     ) -> std::convert::Infallible {

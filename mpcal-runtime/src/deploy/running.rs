@@ -7,7 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, select, try_join_all};
+use futures_util::future::{join, join_all, select, try_join_all};
 use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
@@ -50,11 +50,23 @@ async fn join_services(services: &mut JoinSet<Result<()>>) -> Result<()> {
     Ok(())
 }
 
+/// Waits until the node's durable messages are delivered, or none of them has been for the time `peer_wait`.
+async fn deliver_durable(core: &NodeCore) {
+    let mut before = None;
+    while let Some(messages) = core.undelivered().filter(|messages| before.as_ref() != Some(messages)) {
+        tracing::info!("waiting to deliver durable messages: {messages}");
+        before = Some(messages);
+
+        let deliveries: Vec<_> = core.durable_links().iter().map(|(_, link)| link.delivered()).collect();
+        let _ = host::timeout(core.cluster.settings.peer_wait, join_all(deliveries)).await;
+    }
+}
+
 impl Tasks {
     async fn join(&mut self) -> Result<Counters> {
         let Self { core, node, services, .. } = self;
         let archetypes = async {
-            let counters = node.join().await?;
+            let counters = node.join().await.map_err(|error| core.explain_failure(&error))?;
             // A node without processes exists for its services, so it runs until it is stopped.
             if !core.placement.contains(&Some(core.index)) {
                 core.stop.stopped().await;
@@ -89,17 +101,34 @@ impl Tasks {
     }
 
     /// Waits until every receiver of a queued message has been connected, because it may not have started yet. It may
-    /// also be gone for good, so the wait has a time limit.
+    /// also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
     fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
-        let (limit, stop) = (self.core.cluster.settings.peer_wait, self.core.stop.clone());
-        let connections = join_all(self.core.connection_waits());
+        let core = self.core.clone();
         async move {
+            let connections = host::timeout(core.cluster.settings.peer_wait, join_all(core.connection_waits()));
             tokio::select! {
                 biased;
-                () = stop.stopped() => {}
-                _ = host::timeout(limit, connections) => {}
+                () = core.stop.stopped() => {}
+                _ = join(connections, deliver_durable(&core)) => {}
             }
         }
+    }
+
+    /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
+    /// start it again.
+    fn check_delivered(&self, has_terminated: bool) -> Result<()> {
+        let Some(messages) = self.core.undelivered() else { return Ok(()) };
+        let problem = format!(
+            "the node `{}` holds undelivered durable messages ({messages}): they stay in its log, so start it again \
+             while their receivers run",
+            self.core.spec().name
+        );
+
+        if has_terminated {
+            return Err(Error::new(problem));
+        }
+        tracing::warn!("{problem}");
+        Ok(())
     }
 
     /// Waits until the node's messages are delivered and its calls have ended, or the time limit has passed.
@@ -125,12 +154,14 @@ impl Tasks {
 
     async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
         let mut signal = pin!(signal);
-        let outcome = self.join_until(&mut signal).await;
+        let mut outcome = self.join_until(&mut signal).await;
         if outcome.is_ok() {
+            let has_terminated = !self.core.stop.is_stopped();
             if !self.is_interrupted {
                 select(pin!(self.wait_for_absent_peers()), signal).await;
             }
             self.drain().await;
+            outcome = self.check_delivered(has_terminated).and(outcome);
         }
         self.close(outcome).await
     }
@@ -193,7 +224,8 @@ impl<C: Any + Send + Sync> RunningNode<C> {
     /// messages, closes its log and ends its services.
     ///
     /// # Errors
-    /// Returns the first failure of an archetype, a service or the log.
+    /// Returns the first failure of an archetype, a service or the log. Also fails if the archetypes have terminated
+    /// and durable messages remain [undelivered](super::Settings::peer_wait).
     pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
         self.tasks.run_until(signal).await
     }
@@ -220,6 +252,7 @@ impl<C: Any + Send + Sync> RunningNode<C> {
     /// # Errors
     /// Returns the first failure of an archetype, a service or the log.
     pub async fn shut_down(mut self) -> Result<Counters> {
+        self.stop();
         self.run_until(ready(())).await
     }
 }
@@ -384,6 +417,7 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         is_awaited: impl Fn(&NodeHandle<C>) -> bool,
     ) -> Result<Counters> {
         let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
+        let mut awaited: Vec<_> = handles.iter().filter(|node| is_awaited(node)).collect();
         let mut signal = pin!(signal);
         let (outcome, is_interrupted) = {
             let mut joined = pin!(self.join_nodes(is_awaited));
@@ -397,22 +431,29 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
             }
         };
         self.is_interrupted |= is_interrupted;
+        awaited.retain(|node| !node.core.stop.is_stopped());
+        let terminated: Vec<_> = awaited.into_iter().map(NodeHandle::name).collect();
+
         if outcome.is_ok() && !is_interrupted && self.has_remote_peers {
             let waits = join_all(self.nodes.iter().map(|node| node.tasks.wait_for_absent_peers()));
             select(pin!(waits), signal).await;
         }
-        let closed = self.close(outcome.is_ok()).await;
+        let closed = self.close(outcome.is_ok(), &terminated).await;
         outcome.and_then(|counters| closed.map(|()| counters))
     }
 
-    /// Stops the nodes and closes their logs. `is_graceful` is `false` after a failure.
-    async fn close(&mut self, is_graceful: bool) -> Result<()> {
+    /// Stops the nodes and closes their logs. `is_graceful` is `false` after a failure. `terminated` names the nodes
+    /// whose processes have ended by themselves.
+    async fn close(&mut self, is_graceful: bool, terminated: &[&str]) -> Result<()> {
         self.nodes.iter().for_each(|node| node.stop());
+        let mut results = Vec::new();
         if is_graceful && self.has_remote_peers {
             join_all(self.nodes.iter_mut().map(|node| node.tasks.drain())).await;
+            results.extend(self.nodes.iter().map(|node| node.tasks.check_delivered(terminated.contains(&node.name()))));
         }
+
         let closed = join_all(self.nodes.iter_mut().map(|node| node.tasks.close(Ok(Counters::default())))).await;
-        closed.into_iter().try_for_each(|closed| closed.map(drop))
+        closed.into_iter().map(|closed| closed.map(drop)).chain(results).collect()
     }
 
     /// Registers a `callback` that is called with each node once readiness is reported, as by [`run`](Self::run). From
@@ -476,9 +517,9 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
             Ok(Some(_)) => self.signal = Some(signal),
             Ok(None) => {
                 self.is_interrupted = true;
-                self.close(true).await?;
+                self.close(true, &[]).await?;
             }
-            Err(_) => drop(self.close(false).await),
+            Err(_) => drop(self.close(false, &[]).await),
         }
         outcome
     }
@@ -494,6 +535,7 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Returns the first failure of any node.
     pub async fn shut_down(mut self) -> Result<Counters> {
+        self.nodes.iter().for_each(|node| node.stop());
         self.run_until(ready(())).await
     }
 }

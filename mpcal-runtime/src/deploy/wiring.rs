@@ -28,6 +28,7 @@ use super::cluster::ResourceSettings;
 use super::error::{BoxError, Error, Result};
 use super::node::{NodeCore, Target, FINAL_STATE};
 use super::plan::{Claim, Plan, PlannedProcess};
+use super::status::PROBE;
 pub use crate::__deployment as deployment;
 pub use crate::__handle as handle;
 use crate::base::identity::Identity;
@@ -238,7 +239,12 @@ impl<'a> ProcessWiring<'_, 'a> {
         if let Mode::Start(start) = &mut self.node.mode {
             let (core, process) = (start.core.clone(), self.position);
             start.spawns.push(Box::new(move |node| {
-                core.provide(process, FINAL_STATE, Arc::new(node.drive(Driver::of(stepper))));
+                let mut driver = Driver::of(stepper);
+                let observer = core.clone();
+                driver.on_failure = Some(Box::new(move |section| observer.note_failure(process, section)));
+
+                core.provide(process, PROBE, driver.probe.clone());
+                core.provide(process, FINAL_STATE, Arc::new(node.drive(driver)));
             }));
         }
     }
@@ -379,11 +385,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Declares the indices of a standard resource, which are the domain of the variable's `initial` value.
     pub fn domain(mut self, initial: &Shared<impl Data>) -> Self {
-        self.usage.domain = match initial.load().to_value() {
-            Value::Function(function) => function.keys().collect(),
-            Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
-            _ => Vec::new(),
-        };
+        self.usage.domain = links::indices(&initial.load().to_value());
         self
     }
 

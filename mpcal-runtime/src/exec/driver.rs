@@ -15,19 +15,24 @@ use std::task::{Context, Poll};
 
 use crate::base::error::Error;
 use crate::exec::archetype::Archetype;
+use crate::exec::probe::{Activity, Probe, Report};
 use crate::exec::stepper::{Outcome, Stepper};
 use crate::exec::turn::Turn;
 use crate::host::inspection::{Inspection, StepEffects};
 use crate::host::{self, Host};
 use crate::measure::{CounterKind, Meter};
 use crate::step_log::StepLog;
-use crate::txn::wait_list::{Notifier, WakePermits};
+use crate::txn::section::Section;
+use crate::txn::wait_list::WakePermits;
 
 /// The number of steps for which a driver uses pessimistic locking after a conflict with another archetype.
 ///
 /// Before each of these steps, the driver locks the shared state that the previous step accessed. This keeps short
 /// critical sections from starving a long one.
 const PESSIMISTIC_STEPS: u32 = 16;
+
+/// A function that inspects the section of a failed step before it is rolled back.
+type FailureHook = Box<dyn Fn(&mut Section) + Send + Sync>;
 
 /// The result of [`Driver::step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,7 +107,8 @@ pub struct Driver<A: Archetype> {
     /// The custom `Host`, such as a simulator, to notify after each committed step. `None` if the archetype runs on the
     /// real operating system.
     host: Option<Arc<dyn Host>>,
-    alarm: Arc<Notifier>,
+    pub(crate) probe: Arc<Probe>,
+    pub(crate) on_failure: Option<FailureHook>,
     counters: Counters,
     meter: Meter,
     turn: Turn,
@@ -135,7 +141,8 @@ impl<A: Archetype> Driver<A> {
             turn: Turn::new(host.is_none().then_some(host::now)),
             stepper,
             host,
-            alarm: Arc::default(),
+            probe: Arc::default(),
+            on_failure: None,
             counters: Counters::default(),
             pessimistic_steps: 0,
             expects_idle: true,
@@ -179,8 +186,16 @@ impl<A: Archetype> Driver<A> {
         let mut calls = WakePermits::default();
         loop {
             self.stepper.section.set_expects_idle(self.expects_idle);
-            let progress = calls.release_after(pin!(self.next_step())).await;
-            match progress.map_err(|error| *error)? {
+            let is_probed = self.probe.is_requested();
+            if is_probed {
+                self.stepper.section.explanation = Some(Box::default());
+            }
+            let progress = calls.release_after(pin!(self.next_step())).await.map_err(|error| *error)?;
+            if is_probed {
+                self.report(progress);
+            }
+
+            match progress {
                 Progress::Committed => {
                     self.expects_idle &= !self.has_stepped;
                     self.has_stepped = true;
@@ -193,7 +208,8 @@ impl<A: Archetype> Driver<A> {
                     self.counters.sleeps += 1;
                     self.meter.publish();
                     let has_slept;
-                    (has_slept, calls) = self.stepper.section.watch_set().sleep(&self.alarm).await;
+                    let sleep = pin!(self.stepper.section.watch_set().sleep(&self.probe.alarm));
+                    (has_slept, calls) = self.probe.interrupt(sleep).await;
                     if has_slept {
                         self.turn.restart();
                     }
@@ -201,6 +217,18 @@ impl<A: Archetype> Driver<A> {
                 Progress::Done => return Ok(()),
             }
         }
+    }
+
+    /// Answers the probe after a step that was attempted with an explanation.
+    #[cold]
+    fn report(&mut self, progress: Progress) {
+        let paths = self.stepper.section.explanation.take().unwrap_or_default().paths;
+        let label = Some(self.stepper.archetype().label());
+        self.probe.answer(&match progress {
+            Progress::Committed => Report { label, ..Activity::Running.into() },
+            Progress::Blocked => Report { activity: Activity::Blocked, label, paths },
+            Progress::Done => Activity::Done.into(),
+        });
     }
 
     /// Counts an attempt, and yields to other tasks if that ends the turn.
@@ -262,6 +290,9 @@ impl<A: Archetype> Driver<A> {
                     self.stepper.section.retry_path_locked();
                 }
                 Outcome::Failed(error) => {
+                    if let Some(inspect) = &self.on_failure {
+                        inspect(&mut self.stepper.section);
+                    }
                     self.stepper.section.deferred_notify().notify();
                     self.stepper.section.abort();
                     return Err(error);

@@ -24,6 +24,7 @@ use tracing::Instrument;
 use crate::base::error::Error;
 use crate::exec::archetype::{Archetype, Spawn};
 use crate::exec::driver::{Counters, Driver};
+use crate::exec::probe::Activity;
 use crate::exec::stepper::Stepper;
 use crate::host;
 use crate::measure;
@@ -243,7 +244,10 @@ impl Node {
         }
         let state = ended.0.clone();
         self.start(Box::pin(async move {
-            run(&mut driver, &stop).await?;
+            let result = run(&mut driver, &stop).await;
+            driver.probe.end(if driver.archetype().is_done() { Activity::Done } else { Activity::Stopped });
+            result?;
+
             let counters = driver.counters();
             *state.lock() = Some(driver.into_state());
             Ok(counters)

@@ -2,7 +2,7 @@
 //!
 //! The delivery of [`Mailboxes`] is a run-time setting, so that type cannot implement the marker trait of a link. Each
 //! wrapper here checks the setting once. Like the standard links, a wrapper offers another sender's oldest message
-//! if a step rejects the first one.
+//! if a step rejects the first one, and gives each sender its own capacity.
 
 use std::io;
 
@@ -27,7 +27,9 @@ macro_rules! wrapper {
             /// # Errors
             /// Fails if their delivery is not [`DELIVERY`](Self::DELIVERY).
             pub fn new(mailboxes: Mailboxes<K, M>) -> io::Result<Self> {
-                expect_delivery(stringify!($name), Self::DELIVERY, mailboxes.delivery()).map(|()| Self(mailboxes))
+                expect_delivery(stringify!($name), Self::DELIVERY, mailboxes.delivery())?;
+                mailboxes.separate_senders();
+                Ok(Self(mailboxes))
             }
 
             /// Returns the wrapped mailboxes.
@@ -53,7 +55,7 @@ macro_rules! wrapper {
             }
 
             fn write(&mut self, section: &mut Section, index: &K, message: M) -> StepResult<()> {
-                self.0.write(section, index, message)
+                self.0.write_own(section, index, message, usize::MAX)
             }
 
             fn class(&self) -> Durability {

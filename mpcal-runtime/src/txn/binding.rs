@@ -6,8 +6,11 @@
 pub(crate) mod erased;
 mod recorder;
 
+use std::any::TypeId;
+
 pub use self::recorder::{record_accesses, Access, AccessRecorder};
 use crate::base::error::{Abort, StepResult};
+use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
@@ -83,6 +86,9 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         if let (Err(Abort::Retry), Some(recorder)) = (&value, section.recorder()) {
             recorder.blocked_read::<I, R>(self.parameter, index);
         }
+        if let Some(explanation) = &mut section.explanation {
+            self.explain_read(explanation, index, value.as_ref().ok());
+        }
         let value = value?;
         if let Some(recorder) = section.recorder() {
             recorder.access(self.parameter, false, index, &value, !self.is_mapped && self.bound.is_variable());
@@ -104,7 +110,25 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         if section.observed.is_some() {
             self.observe(section, true, index, &value);
         }
-        self.bound.write(section, index, value)
+        self.bound.write(section, index, value).inspect_err(|_| section.blame(|| Obstacle::Write(self.name(index))))
+    }
+
+    /// Adds a read to `explanation`. `value` is `None` if the read is blocked.
+    #[cold]
+    fn explain_read(&self, explanation: &mut Explanation, index: &I, value: Option<&R>) {
+        match value {
+            Some(value) => explanation.current.reads.push((self.name(index), value.to_value())),
+            None => explanation.current.obstacle = Obstacle::Read(self.name(index)),
+        }
+    }
+
+    /// Returns the parameter with its index, such as `net[1]`.
+    #[cold]
+    fn name(&self, index: &I) -> String {
+        if TypeId::of::<I>() == TypeId::of::<()>() {
+            return self.parameter.to_owned();
+        }
+        format!("{}[{}]", self.parameter, index.to_value())
     }
 
     /// Adds an access to those that the host observes.

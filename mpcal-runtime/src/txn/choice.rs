@@ -8,7 +8,11 @@
 //! whole paths: rotating each choice independently can miss a combination forever.
 //!
 //! If every path is blocked and one of them has read from an inbox with further messages, a *selective* round follows.
-//! In that round, a read of a standard link is a choice too, among the senders.
+//! In that round, a read of a standard link is a choice too, among the senders. A selective round also starts now and
+//! then after just one such path has blocked, so that a branch that is always enabled cannot starve a sender.
+
+/// The number of steps at one label that reject a first message, of which one starts its selective round early.
+const SELECTION_PERIOD: u32 = 8;
 
 /// The state that resolves one archetype's nondeterministic choices (`either` and `with`). It tries the combinations of
 /// choices in round-robin order, so that no combination is starved.
@@ -27,6 +31,10 @@ pub(crate) struct Chooser {
     is_selective: bool,
     /// `true` if a selective round could find a path that the current round cannot.
     may_select: bool,
+    /// `true` if the current step is included in `rejection_counts`.
+    has_rejected: bool,
+    /// For each label, the number of steps that have rejected a first message, modulo [`SELECTION_PERIOD`].
+    rejection_counts: Vec<(&'static str, u32)>,
     /// The combination of `either` and `with` choices that the current step tried first. Combinations are tried in a
     /// cycle, so all have been tried once the cycle returns to this one.
     start: Vec<usize>,
@@ -50,6 +58,7 @@ impl Chooser {
     #[inline]
     pub(crate) fn begin(&mut self, label: &'static str) {
         (self.label, self.is_selective, self.may_select) = (label, false, false);
+        self.has_rejected = false;
         self.begin_round();
     }
 
@@ -137,15 +146,31 @@ impl Chooser {
     /// Advances to the next combination of choices after the critical section has blocked. Returns `false` if the
     /// current step has tried every combination.
     pub(crate) fn next_path(&mut self) -> bool {
-        if self.next_in_round() {
+        let selects = self.may_select && !self.is_selective && !self.is_forced;
+        let is_due = selects && self.count_rejection();
+        if !is_due && self.next_in_round() {
             return true;
         }
-        let selects = self.may_select && !self.is_selective && !self.is_forced;
+
         if selects {
             self.is_selective = true;
             self.begin_round();
         }
         selects
+    }
+
+    /// Counts the current step once, and returns `true` if its selective round should start now.
+    fn count_rejection(&mut self) -> bool {
+        if std::mem::replace(&mut self.has_rejected, true) {
+            return false;
+        }
+
+        let Some((_, count)) = self.rejection_counts.iter_mut().find(|(label, _)| *label == self.label) else {
+            self.rejection_counts.push((self.label, 1));
+            return false;
+        };
+        *count = (*count + 1) % SELECTION_PERIOD;
+        *count == 0
     }
 
     fn next_in_round(&mut self) -> bool {

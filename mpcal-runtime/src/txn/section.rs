@@ -1,18 +1,19 @@
 //! The transaction handle through which a critical section accesses shared state and makes choices.
 
 use std::future::poll_fn;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use mpcal_values::steps::Access;
 use tokio::runtime::Handle;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::base::error::{Abort, Error, StepResult};
 use crate::host;
 use crate::step_log::Recorder;
 use crate::txn::cell::Cell;
 use crate::txn::choice::Chooser;
+use crate::txn::explanation::{Explanation, Obstacle};
 use crate::txn::footprint::Footprint;
 use crate::txn::wait_list::WatchSet;
 use crate::value::{Data, Set, Value};
@@ -58,6 +59,13 @@ pub struct Section {
     recorder: Option<Box<Recorder>>,
     /// The reads and writes of the current attempt, if the host [observes](host::Host::observes_effects) them.
     pub(crate) observed: Option<Vec<Access>>,
+    /// The reasons why the paths of the current step are blocked, if a probe has asked for them.
+    pub(crate) explanation: Option<Box<Explanation>>,
+}
+
+/// Returns the sender id of the process whose id prints as `id`. Logs store the result, which is never 0.
+pub(crate) fn hash_process(id: &str) -> u64 {
+    xxh3_64(id.as_bytes()).max(1)
 }
 
 impl Section {
@@ -74,6 +82,7 @@ impl Section {
             barrier: FlushBarrier::default(),
             recorder: None,
             observed: None,
+            explanation: None,
         }
     }
 
@@ -94,10 +103,10 @@ impl Section {
 
     /// Returns a hash of [`process`](Self::process), which identifies the sender of a message within a node.
     pub(crate) fn process_hash(&mut self) -> u64 {
-        *self.process_hash.get_or_insert_with(|| BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.process))
+        *self.process_hash.get_or_insert_with(|| hash_process(&self.process.to_string()))
     }
 
-    /// Returns `true` if a read of an inbox should choose among the senders, because all other attempts have blocked.
+    /// Returns `true` if a read of an inbox should choose among the senders, because another attempt has blocked.
     #[inline]
     pub(crate) fn is_selective(&self) -> bool {
         self.chooser.is_selective()
@@ -162,6 +171,24 @@ impl Section {
         }
     }
 
+    /// Like [`wait_for`](Self::wait_for), with the source text and location that a status report shows.
+    #[doc(hidden)]
+    #[inline]
+    pub fn guard(&mut self, condition: bool, expression: &'static str, place: &'static str) -> StepResult<()> {
+        if !condition {
+            self.blame(|| Obstacle::Guard { expression, place });
+        }
+        self.wait_for(condition)
+    }
+
+    /// Records the obstacle that blocks the current path, if a probe has asked for it.
+    #[inline]
+    pub(crate) fn blame(&mut self, obstacle: impl FnOnce() -> Obstacle) {
+        if let Some(explanation) = &mut self.explanation {
+            explanation.current.obstacle = obstacle();
+        }
+    }
+
     /// Implements `either … or …`. Returns the zero-based index of the branch to take, out of `count` branches.
     pub fn either(&mut self, count: usize) -> usize {
         self.chooser.choose(count)
@@ -171,6 +198,10 @@ impl Section {
     ///
     /// `enabled[i]` is `false` if the first `await` of branch `i` is known to fail.
     pub fn either_enabled(&mut self, enabled: &[bool]) -> usize {
+        // An explanation lists the guards of the disabled branches too.
+        if self.explanation.is_some() {
+            return self.either(enabled.len());
+        }
         self.chooser.choose_enabled(enabled)
     }
 
@@ -180,6 +211,7 @@ impl Section {
     /// Returns [`Abort::Retry`] if the set is empty.
     pub fn pick<T: Data>(&mut self, set: &Set<T>) -> StepResult<T> {
         if set.is_empty() {
+            self.blame(|| Obstacle::EmptySet);
             return Err(Abort::Retry);
         }
         let chosen = if set.len() == 1 { 0 } else { self.chooser.choose(set.len()) };
@@ -316,6 +348,9 @@ impl Section {
     ///
     /// The next attempt must call [`release`](Self::release) before it waits.
     pub(crate) fn retry_path_locked(&mut self) {
+        if let Some(explanation) = &mut self.explanation {
+            explanation.current = Default::default();
+        }
         self.footprint.abort_and_lock();
         self.prints.clear();
         self.chooser.repeat_path();
@@ -336,6 +371,9 @@ impl Section {
     /// Discards the staged changes and advances to the next path (combination of choices) through the critical section.
     /// Returns `false` if every path has been tried.
     pub(crate) fn next_path(&mut self) -> bool {
+        if let Some(explanation) = &mut self.explanation {
+            explanation.end_path();
+        }
         self.footprint.watch(&mut self.watch_set);
         self.footprint.abort();
         self.prints.clear();

@@ -61,6 +61,11 @@ pub(crate) struct Notifier {
 }
 
 impl Notifier {
+    /// Wakes the sleeping task, without counting as a notification from a cell.
+    pub(crate) fn wake_task(&self) {
+        self.waker.wake();
+    }
+
     fn notify(&self) {
         self.notified_count.fetch_add(1, Ordering::AcqRel);
         self.waker.wake();

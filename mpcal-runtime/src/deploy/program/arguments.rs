@@ -16,6 +16,7 @@ Options:
   --node NAME       The node to run [default: $MPCAL_NODE, or the host name]
   --data DIR        The directory of the logs [default: as in FILE, or else a temporary one]
   --base-port PORT  The port of the first node [default: 7000]
+  --set-aside IDS   Move the durable messages with these comma-separated ids to files
   -h, --help        Print this help
 ";
 
@@ -24,9 +25,9 @@ const BASE_PORT: u16 = 7000;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Help,
-    All { data: Option<PathBuf> },
+    All { data: Option<PathBuf>, set_aside: Vec<String> },
     PrintCluster { base_port: u16 },
-    Node { cluster: PathBuf, node: Option<String>, data: Option<PathBuf> },
+    Node { cluster: PathBuf, node: Option<String>, data: Option<PathBuf>, set_aside: Vec<String> },
 }
 
 impl Command {
@@ -42,7 +43,7 @@ impl Command {
             let value = match flag.as_str() {
                 "-h" | "--help" => return Ok(Self::Help),
                 "--print-cluster" if attached.is_none() => OsString::new(),
-                "--cluster" | "--node" | "--data" | "--base-port" => {
+                "--cluster" | "--node" | "--data" | "--base-port" | "--set-aside" => {
                     let value = attached.or_else(|| arguments.next()).filter(|value| !value.is_empty());
                     value.ok_or_else(|| wrong(format!("`{flag}` needs a value")))?
                 }
@@ -61,15 +62,27 @@ impl Command {
         } else if let Some(cluster) = given.remove("--cluster") {
             let node = given.remove("--node").map(|name| name.to_string_lossy().into_owned());
             let data = given.remove("--data").map(PathBuf::from);
-            (Self::Node { cluster: cluster.into(), node, data }, "with `--cluster`")
+            let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
+            (Self::Node { cluster: cluster.into(), node, data, set_aside }, "with `--cluster`")
         } else {
-            (Self::All { data: given.remove("--data").map(PathBuf::from) }, "on its own")
+            let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
+            (Self::All { data: given.remove("--data").map(PathBuf::from), set_aside }, "on its own")
         };
         match given.keys().next() {
             Some(flag) => Err(wrong(format!("`{flag}` cannot be used {context}"))),
             None => Ok(command),
         }
     }
+}
+
+/// Parses the value of `--set-aside`.
+fn message_ids(list: Option<OsString>) -> Result<Vec<String>, String> {
+    let Some(list) = list else { return Ok(Vec::new()) };
+    let parse = |id: &str| match id.len() == 16 && id.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+        true => Ok(id.to_ascii_lowercase()),
+        false => Err(format!("{id:?} is not a message id: copy the 16 hexadecimal digits from the node's error")),
+    };
+    list.to_string_lossy().split(',').map(parse).collect()
 }
 
 #[cfg(test)]
@@ -83,9 +96,14 @@ mod tests {
 
     #[test]
     fn each_form_is_accepted() {
-        assert_eq!(parse(""), Ok(Command::All { data: None }));
+        assert_eq!(parse(""), Ok(Command::All { data: None, set_aside: Vec::new() }));
         assert_eq!(parse("--print-cluster --base-port=9000"), Ok(Command::PrintCluster { base_port: 9000 }));
-        let node = Command::Node { cluster: "c.toml".into(), node: Some("a".to_owned()), data: Some("d=1".into()) };
+        let node = Command::Node {
+            cluster: "c.toml".into(),
+            node: Some("a".to_owned()),
+            data: Some("d=1".into()),
+            set_aside: Vec::new(),
+        };
         assert_eq!(parse("--node a --cluster c.toml --data d=1"), Ok(node));
     }
 

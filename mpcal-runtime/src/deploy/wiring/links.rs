@@ -1,11 +1,49 @@
 //! The default resources of the standard links and broadcasts.
 
 use super::adapters::adapt;
-use super::{Erased, Parameter, Start, Usage};
+use super::{Erased, Mode, Parameter, Start, Usage};
+use crate::base::error::StepResult;
 use crate::deploy::error::Result;
+use crate::deploy::links::LinkPlan;
 use crate::deploy::plan::{Claim, Plan};
-use crate::resource::{Delivery, Each};
-use crate::value::{Data, Value};
+use crate::resource::{Delivery, Each, Mailboxes};
+use crate::txn::mapping::{Durability, MappingMacro};
+use crate::txn::section::Section;
+use crate::value::{Data, Eval, Value};
+
+/// One process's end of a standard link.
+struct LinkEnd<K: Data, M: Data> {
+    mailboxes: Mailboxes<K, M>,
+    /// The number of messages in transit to one inbox at which a write blocks.
+    bound: usize,
+}
+
+impl<K: Data, M: Data> MappingMacro for LinkEnd<K, M> {
+    type Index = K;
+    type Read = M;
+    type Write = M;
+
+    fn read(&mut self, section: &mut Section, index: &K) -> StepResult<M> {
+        self.mailboxes.read_any(section, index)
+    }
+
+    fn write(&mut self, section: &mut Section, index: &K, message: M) -> StepResult<()> {
+        self.mailboxes.write_own(section, index, message, self.bound)
+    }
+
+    fn class(&self) -> Durability {
+        self.mailboxes.class()
+    }
+}
+
+/// Returns the domain of a variable's `initial` value.
+pub(super) fn indices(initial: &Value) -> Vec<Value> {
+    match initial {
+        Value::Function(function) => function.keys().collect(),
+        Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
+        _ => Vec::new(),
+    }
+}
 
 impl Usage {
     /// Records that the process uses a link, on which it receives at the indices `inboxes`.
@@ -18,34 +56,91 @@ impl Usage {
             plan.claims.entry(channel).or_default().push(Claim { process, key: Some(key), is_written: true });
         }
     }
+
+    /// Returns the indices that are the process's id, or a tuple that starts with it.
+    fn own_inboxes(&self, link: &LinkPlan) -> Vec<Value> {
+        let is_own = |key: &&Value| match key {
+            Value::Seq(parts) if parts.iter().next() == Some(&self.id) => true,
+            key => **key == self.id,
+        };
+        link.indices.as_ref().unwrap_or(&self.domain).iter().filter(is_own).cloned().collect()
+    }
+
+    fn open_link<K: Data, M: Data>(
+        &self,
+        start: &Start<'_>,
+        delivery: Delivery,
+        bound: Option<usize>,
+    ) -> Result<LinkEnd<K, M>> {
+        let mailboxes = start.core.mailboxes(self.target.channel(), delivery, &self.target.settings(start.core))?;
+        Ok(LinkEnd { mailboxes, bound: bound.unwrap_or(usize::MAX) })
+    }
 }
 
 impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Returns the plan of the parameter's link, or `None` if this is not a survey.
+    fn link_plan(&mut self) -> Option<&mut LinkPlan> {
+        match &mut self.node.mode {
+            Mode::Survey(plan) => Some(plan.links.entry(self.usage.target.channel()).or_default()),
+            Mode::Start(_) => None,
+        }
+    }
+
+    /// Declares the inboxes of a link by its `initial` value, which a survey evaluates once for each link.
+    pub fn inboxes<T: Data>(mut self, initial: impl FnOnce() -> Eval<T>) -> Self {
+        if let Some(link) = self.link_plan().filter(|link| link.indices.is_none()) {
+            link.indices = initial().ok().map(|initial| indices(&initial.to_value()));
+        }
+        self
+    }
+
+    /// Declares that the process may read any inbox in the [domain](Self::domain) of a link.
+    pub fn anywhere(mut self) -> Self {
+        let process = self.usage.target.process;
+        let domain = self.usage.domain.clone();
+        if let Some(link) = self.link_plan() {
+            link.computed_readers.insert(process);
+            link.indices.get_or_insert(domain);
+        }
+        self
+    }
+
     /// Binds a link whose indices have the type `K` and whose messages have the type `M`.
     ///
     /// A process whose read indices are not fixed receives at its id, and at each tuple that starts with its id.
-    pub fn link<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
+    pub fn link<K: Data, M: Data>(self, delivery: Delivery) -> Result<Erased<I, R, W>> {
+        self.bind_link::<K, M>(delivery, None)
+    }
+
+    /// Binds a reliable [link](Self::link) on which the process has at most `capacity` messages in transit to an inbox.
+    pub fn bounded_link<K: Data, M: Data>(self, capacity: impl FnOnce() -> Eval<i64>) -> Result<Erased<I, R, W>> {
+        // The capacity may have no value for a process that never sends.
+        let bound = capacity().ok().map(|capacity| usize::try_from(capacity.max(0)).unwrap_or(usize::MAX));
+        self.bind_link::<K, M>(Delivery::Reliable, bound)
+    }
+
+    fn bind_link<K: Data, M: Data>(mut self, delivery: Delivery, bound: Option<usize>) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
+        if let Some(link) = self.link_plan() {
+            link.bounds.extend(bound);
+        }
+
         let survey = |usage: &Usage, plan: &mut Plan| {
-            let is_own = |key: &Value| match key {
-                Value::Seq(parts) if parts.iter().next() == Some(&usage.id) => true,
-                key => *key == usage.id,
-            };
-            let own = || usage.domain.iter().filter(|key| is_own(key)).cloned().collect();
-            plan.durable.extend((delivery == Delivery::Durable).then(|| usage.target.channel().to_owned()));
-            usage.join_link(plan, usage.keys.clone().unwrap_or_else(own));
+            let channel = usage.target.channel();
+            plan.durable.extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
+            let inboxes = usage.keys.clone().unwrap_or_else(|| usage.own_inboxes(&plan.links[channel]));
+            usage.join_link(plan, inboxes);
         };
-        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
-            Ok(adapt(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?.selective()))
-        })
+        self.bind(survey, |usage, start| Ok(adapt(usage.open_link::<K, M>(start, delivery, bound)?)))
     }
 
     /// Binds a write to several receivers of a link.
     pub fn broadcast<K: Data, M: Data>(mut self, delivery: Delivery) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
-        let survey = |usage: &Usage, plan: &mut Plan| usage.join_link(plan, Vec::new());
-        self.bind(survey, |Usage { target, .. }, Start { core, .. }| {
-            Ok(adapt(Each(core.mailboxes::<K, M>(target.channel(), delivery, &target.settings(core))?)))
-        })
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            plan.links.entry(usage.target.channel()).or_default();
+            usage.join_link(plan, Vec::new());
+        };
+        self.bind(survey, |usage, start| Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?))))
     }
 }

@@ -72,13 +72,22 @@ pub(crate) fn notify_ready() {
     }
 }
 
-/// The `SIGHUP` signals that the process receives. While this exists, the signal does not kill the process.
+/// The signals of one kind that the process receives. While this exists, the signal does not kill the process.
 #[cfg(feature = "deploy")]
-pub(crate) struct Hangups(#[cfg(unix)] Option<tokio::signal::unix::Signal>);
+pub(crate) struct Signals(#[cfg(unix)] Option<tokio::signal::unix::Signal>);
 
 #[cfg(feature = "deploy")]
-impl Hangups {
-    pub(crate) fn new() -> Self {
+impl Signals {
+    /// Listens for `SIGUSR1`.
+    pub(crate) fn status_requests() -> Self {
+        Self(
+            #[cfg(unix)]
+            tokio::signal::unix::signal(tokio::signal::unix::SignalKind::user_defined1()).ok(),
+        )
+    }
+
+    /// Listens for `SIGHUP`.
+    pub(crate) fn hangups() -> Self {
         Self(
             #[cfg(unix)]
             tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()).ok(),

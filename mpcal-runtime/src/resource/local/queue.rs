@@ -3,7 +3,9 @@
 //! Critical sections stage their receives and sends, which take effect when they commit. Code outside sections, such as
 //! the application or a connection, changes the queue directly.
 
+mod durable;
 mod selective;
+mod senders;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,13 +13,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use self::senders::SenderCounts;
 use super::waiters::Waiters;
 use crate::base::error::{Abort, StepResult};
 use crate::measure::Gauge;
 use crate::resource::net::mailbox::persistence::{self, MailboxStore, LOCAL_SENDER};
 use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::wait_list::{Availability, Awaits};
-use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
+use crate::wal::{Entry, FlushBarrier, Wal};
 
 /// A hook that the queue calls when a message from another node is consumed, so that the network layer can acknowledge
 /// the message to its sender.
@@ -55,9 +58,9 @@ struct QueueState<M> {
     /// For each sender, the sequence number of its last message that was consumed from this queue. After a restart,
     /// these numbers prevent a message from being delivered twice. Only a durable queue maintains them.
     last: persistence::Watermarks,
-    /// The counter that numbers the messages from local senders, for the write-ahead log. It holds the last sequence
-    /// number that was assigned. Only a durable queue maintains it.
-    delivered: u64,
+    /// For each local sender, the last sequence number that was assigned. Only a durable queue maintains them.
+    delivered: persistence::Watermarks,
+    counts: SenderCounts,
 }
 
 struct QueueEntry<M> {
@@ -92,6 +95,8 @@ pub(in crate::resource) struct QueueStaging<M> {
     selected: Vec<usize>,
     /// The sender id of the messages in `delivered`.
     pub(in crate::resource) sender: u64,
+    /// `true` if only the messages of `sender` count towards the capacity.
+    is_per_sender: bool,
     /// The sequence number of the first message in `delivered`.
     first_number: u64,
     /// The sender and the sequence number of the queued message that the section received last.
@@ -123,6 +128,7 @@ impl<M> Default for QueueStaging<M> {
             taken: 0,
             selected: Vec::new(),
             sender: LOCAL_SENDER,
+            is_per_sender: false,
             first_number: 0,
             last_received: None,
             seen_taken: None,
@@ -155,58 +161,12 @@ impl<M> QueueStaging<M> {
         self.awaits = Some(if is_same { awaits } else { Awaits::Change });
     }
 
+    pub(in crate::resource) fn has_sent(&self) -> bool {
+        !self.delivered.is_empty()
+    }
+
     fn has_changes(&self) -> bool {
         self.taken > 0 || !self.delivered.is_empty()
-    }
-}
-
-impl<M> QueueState<M> {
-    /// Returns the progress that a durable queue must log when a section consumes messages.
-    ///
-    /// The result maps the sender of each of those messages to the highest sequence number consumed from that sender.
-    fn watermarks_after(&self, staged: &QueueStaging<M>) -> persistence::Watermarks {
-        let (mut last, mut own) = (persistence::Watermarks::new(), self.last.get(&LOCAL_SENDER).copied().unwrap_or(0));
-        for position in staged.positions() {
-            // Beyond the queued messages, the section consumes messages that it has sent itself.
-            let (sender, number) = match self.messages.get(position).and_then(|message| message.origin.as_ref()) {
-                Some((origin, number)) => (origin.sender(), *number),
-                None => (LOCAL_SENDER, own + 1),
-            };
-            own += u64::from(sender == LOCAL_SENDER);
-            last.insert(sender, number);
-        }
-        last
-    }
-}
-
-impl<M> Queue<M> {
-    /// Returns the two parts of the queue's state that the write-ahead log stores. The first is, for each sender, the
-    /// sequence number of its last consumed message. The second is the queued messages that were sent from this same
-    /// node, in encoded form.
-    fn content(&self) -> (persistence::Watermarks, Vec<Bytes>) {
-        let state = self.state.lock();
-        let own = state.messages.iter().filter(|message| message.origin.is_none());
-        (state.last.clone(), own.map(|message| message.encoded.clone()).collect())
-    }
-}
-
-impl<M: Clone + Send + Sync + 'static> LoggedResource for Queue<M> {
-    fn commit_lock(&self) -> &Mutex<()> {
-        &self.core.commit_lock
-    }
-
-    fn capture(&self) -> Option<ChangeEmitter> {
-        let (taken, messages) = self.content();
-        self.store.as_ref()?.snapshot(taken, messages)
-    }
-}
-
-impl<M> Drop for Queue<M> {
-    fn drop(&mut self) {
-        if let Some(store) = &self.store {
-            let (taken, messages) = self.content();
-            store.release(taken, messages);
-        }
     }
 }
 
@@ -224,20 +184,24 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// `Some`.
     ///
     /// `last` has the last consumed sequence number of each sender. `recovered` yields the unconsumed messages, each
-    /// with its serialized form.
+    /// with its sender and its serialized form.
     pub(in crate::resource) fn with_store(
         capacity: usize,
         length: Gauge,
         store: Option<MailboxStore>,
         last: persistence::Watermarks,
-        recovered: impl IntoIterator<Item = (M, Bytes)>,
+        recovered: impl IntoIterator<Item = (u64, M, Bytes)>,
     ) -> Self {
         let messages: VecDeque<_> = recovered
             .into_iter()
-            .map(|(m, encoded)| QueueEntry { encoded, ..QueueEntry::new(m, LOCAL_SENDER) })
+            .map(|(sender, m, encoded)| QueueEntry { encoded, ..QueueEntry::new(m, sender) })
             .collect();
-        let delivered = last.get(&LOCAL_SENDER).copied().unwrap_or(0) + messages.len() as u64;
-        let state = Mutex::new(QueueState { messages, taken: 0, last, delivered });
+        let mut delivered = last.clone();
+        for message in &messages {
+            *delivered.entry(message.sender).or_default() += 1;
+        }
+
+        let state = Mutex::new(QueueState { messages, taken: 0, last, delivered, counts: SenderCounts::default() });
         Self { core: CellHeader::new(), state, capacity: capacity.max(1), waiters: Waiters::default(), length, store }
     }
 
@@ -264,15 +228,16 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         }
     }
 
-    /// Receives the next message for a section that has received none selectively. The flag is `true` if more messages
-    /// are behind it.
+    /// Receives the next message for a section that has received none selectively. The flag is `true` if another
+    /// sender may have a message behind it.
     fn receive_first(&self, staged: &mut QueueStaging<M>) -> StepResult<(M, bool)> {
         let state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
         if let Some(message) = state.messages.get(staged.taken) {
             staged.taken += 1;
             staged.last_received = Some((message.sender, message.number));
-            return Ok((message.content.clone(), staged.taken < state.messages.len() + staged.delivered.len()));
+            let has_others = staged.taken < state.messages.len() && state.counts.max_senders() > 1;
+            return Ok((message.content.clone(), has_others || staged.has_sent()));
         }
         staged.observe_end(Awaits::Message);
         // The section's own uncommitted messages come after all queued messages.
@@ -342,6 +307,7 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         let _guard = self.core.outside_change();
         let message = QueueEntry { origin: Some((origin, number)), number, ..QueueEntry::new(message, sender) };
         let mut state = self.state.lock();
+        state.counts.add(sender);
         state.messages.push_back(message);
         let length = state.messages.len();
         drop(state);
@@ -351,23 +317,27 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// Sends a message without waiting, or returns the message as `Err` if the queue is full. This method is for code
     /// that runs outside critical sections.
     pub(in crate::resource) fn try_push(&self, message: M) -> Result<(), M> {
-        self.try_push_from(message, LOCAL_SENDER, 0, None)
+        self.try_push_from(message, LOCAL_SENDER, 0, None, self.capacity)
     }
 
     /// Like [`try_push`](Self::try_push), for the unacknowledged message `number` from the node `sender`. The queue
-    /// keeps `origin` until the message is consumed.
+    /// keeps `origin` until the message is consumed. If each sender has its own capacity, `max_total` limits their sum.
     pub(in crate::resource) fn try_push_from(
         &self,
         message: M,
         sender: u64,
         number: u64,
         origin: Option<Arc<dyn MessageOrigin>>,
+        max_total: usize,
     ) -> Result<(), M> {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
-        if state.messages.len() >= self.capacity {
+        let total = state.messages.len();
+        if state.counts.get(sender).unwrap_or(total) >= self.capacity || total >= max_total.max(self.capacity) {
             return Err(message);
         }
+
+        state.counts.add(sender);
         let origin = origin.map(|origin| (origin, 0));
         state.messages.push_back(QueueEntry { origin, number, ..QueueEntry::new(message, sender) });
         let length = state.messages.len();
@@ -408,6 +378,7 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
             return None;
         }
         let message = state.messages.pop_front()?;
+        state.counts.remove(message.sender);
         state.taken += 1;
         let length = state.messages.len();
         drop(state);
@@ -432,7 +403,10 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
         }
         let state = self.state.lock();
         // Other senders may have used up the space for this section's messages.
-        let fits = || state.messages.len() + staged.delivered.len() <= self.capacity + staged.taken;
+        let fits = || match staged.is_per_sender {
+            true => state.own_count(staged) <= self.capacity,
+            false => state.messages.len() + staged.delivered.len() <= self.capacity + staged.taken,
+        };
         // Messages that arrived behind the consumed ones do not conflict with this section.
         staged.seen_taken.is_none_or(|taken| state.taken == taken) && (staged.delivered.is_empty() || fits())
     }
@@ -449,7 +423,8 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
         let store = self.store.as_ref().filter(|_| staged.has_changes())?;
         let mut delta = store.delta();
         let state = self.state.lock();
-        (state.delivered + 1..).zip(&staged.encoded).for_each(|(number, message)| delta.sent(number, message));
+        let first = state.delivered.get(&staged.sender).map_or(1, |last| last + 1);
+        (first..).zip(&staged.encoded).for_each(|(number, message)| delta.sent(staged.sender, number, message));
         state.watermarks_after(staged).into_iter().for_each(|(sender, number)| delta.taken(sender, number));
         Some((store.wal().clone(), delta.into_entry()))
     }
@@ -466,7 +441,7 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             if let Some(store) = self.store.as_ref().filter(|_| changed) {
                 let watermarks = state.watermarks_after(staged);
                 state.last.extend(watermarks);
-                state.delivered += staged.encoded.len() as u64;
+                *state.delivered.entry(staged.sender).or_default() += staged.encoded.len() as u64;
                 store.mark_stored();
             }
             if !staged.delivered.is_empty() {
@@ -474,6 +449,7 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
                 for (number, content) in (staged.first_number..).zip(staged.delivered.drain(..)) {
                     let encoded = encoded.next().unwrap_or_default();
                     let entry = QueueEntry::new(content, staged.sender);
+                    state.counts.add(staged.sender);
                     state.messages.push_back(QueueEntry { number, encoded, marks: marks.clone(), ..entry });
                 }
             }

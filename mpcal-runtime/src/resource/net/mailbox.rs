@@ -73,6 +73,7 @@
 mod arrivals;
 mod builder;
 mod connection;
+mod dead_letters;
 mod endpoint;
 mod handshake;
 mod inbox;
@@ -85,7 +86,9 @@ mod peer;
 pub(in crate::resource) mod persistence;
 mod routes;
 mod schema;
+mod senders;
 mod session;
+mod shutdown;
 #[cfg(feature = "tls")]
 mod tls;
 mod transport;
@@ -101,16 +104,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use mpcal_values::steps::Cause;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use self::dead_letters::DeadLetters;
+use self::endpoint::Endpoint;
 pub(crate) use self::outbox::DrainGoal;
 use self::outbox::Outbox;
 use self::routes::{RouteOptions, Routes, Tasks};
+use self::senders::Senders;
 use super::peers::Peers;
 use super::secret::Secret;
 use crate::base::error::{Abort, Error, StepResult};
@@ -162,8 +168,8 @@ pub struct MailboxConfig {
     /// The flow control window: the maximum number of messages that an inbox holds from one remote sender. Default:
     /// 1024.
     ///
-    /// A local sender is limited by the total number of messages in the inbox instead. A sender at the limit blocks
-    /// until the receiver consumes messages.
+    /// A local sender is limited by the total number of messages in the inbox instead, except on a standard link. A
+    /// sender at the limit blocks until the receiver consumes messages.
     pub inbox_capacity: usize,
     /// The maximum number of unacknowledged messages that a sender keeps for one remote mailbox. Default: 1024.
     ///
@@ -253,13 +259,11 @@ impl<T: Clone + Serialize + DeserializeOwned + Send + Sync + 'static> Message fo
 /// ```
 pub struct Mailboxes<K: Data, M: Message> {
     inner: Arc<MailboxesInner<K, M>>,
-    /// `true` if a read may take the oldest message of any sender, as in the standard links.
-    is_selective: bool,
 }
 
 impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone(), is_selective: self.is_selective }
+        Self { inner: self.inner.clone() }
     }
 }
 
@@ -273,8 +277,12 @@ struct MailboxesInner<K: Data, M: Message> {
     delivery: Delivery,
     /// The test for messages that later ones may overtake.
     is_bulk: Option<fn(&M) -> bool>,
+    senders: Senders<K, M>,
+    dead_letters: OnceLock<Arc<DeadLetters>>,
+    /// The network endpoint, or `None` if all mailboxes are local.
+    endpoint: Option<Arc<Endpoint>>,
     /// The listener and connection tasks, which are aborted when this field is dropped.
-    _tasks: Arc<Tasks>,
+    tasks: Arc<Tasks>,
 }
 
 impl<K: Data, M: Message> Mailboxes<K, M> {
@@ -359,17 +367,15 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             sender: 0,
             delivery,
             is_bulk: None,
-            _tasks: Arc::default(),
+            senders: Senders::default(),
+            dead_letters: OnceLock::new(),
+            endpoint: None,
+            tasks: Arc::default(),
         })
     }
 
     fn new(inner: MailboxesInner<K, M>) -> Self {
-        Self { inner: Arc::new(inner), is_selective: false }
-    }
-
-    /// Returns a handle whose reads fall back to other senders if a step rejects the first message.
-    pub(crate) fn selective(self) -> Self {
-        Self { is_selective: true, ..self }
+        Self { inner: Arc::new(inner) }
     }
 
     /// Returns the address that this node listens on, or `None` if there is no listener.
@@ -403,7 +409,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Waits until every outbox has reached `goal`.
     pub(crate) async fn reach(&self, goal: DrainGoal) {
-        self.inner.routes.reach(goal).await;
+        for endpoint in self.endpoints() {
+            endpoint.inner.routes.reach(goal).await;
+        }
     }
 
     /// Queues a message for a mailbox on another node, from outside a critical section. The message does not wait for
@@ -442,7 +450,32 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Reads the oldest message of any one sender.
     pub(crate) fn read_any(&self, section: &mut Section, index: &K) -> StepResult<M> {
         let inbox = self.inbox(index)?;
-        inbox.receive_from_any(section).inspect(|_| record_receive(section, inbox, index))
+        let message = inbox.receive_from_any(section)?;
+        self.admit(section, inbox, index).map(|()| message)
+    }
+
+    /// Completes a read from the inbox at `index`. Blocks the section if its message is being set aside.
+    fn admit(&self, section: &mut Section, inbox: &Arc<Queue<M>>, index: &K) -> StepResult<()> {
+        if self.inner.dead_letters.get().is_some_and(|letters| letters.find(section, inbox, index).is_some()) {
+            return Err(Abort::Retry);
+        }
+        record_receive(section, inbox, index);
+        Ok(())
+    }
+
+    /// Stages a message for a remote mailbox, whose outbox counts as full at `bound` messages.
+    fn send(&self, section: &mut Section, index: &K, message: &M, bound: usize) -> StepResult<()> {
+        let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
+        let staged = section.stage(&outbox);
+        let position = Outbox::staged_count(staged);
+        outbox.send(staged, message, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(message)), bound)?;
+
+        if let (true, Some(recorder)) = (Outbox::staged_count(staged) > position, section.recorder()) {
+            // The number is off if another section sends first. Trace validation then identifies the message by value.
+            let id = message_id(self.inner.sender, index, outbox.next_sequence() + position as u64);
+            recorder.cause(true, |access| Cause::Sent(access, id));
+        }
+        Ok(())
     }
 
     pub(in crate::resource) fn inbox(&self, index: &K) -> StepResult<&Arc<Queue<M>>> {
@@ -467,7 +500,7 @@ fn record_receive<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, inde
 /// Records in the step log, if there is one, which message the section has just put into the inbox at `index`.
 fn record_local_send<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
     let Some(unused) = section.recorder().map(|recorder| recorder.next_local_message()) else { return };
-    // A durable inbox has one sender id for all local processes, so each of them starts at another number.
+    // A durable inbox may have one sender id for all local processes, so each of them starts at another number.
     let unused = unused + ((section.process_hash() & 0xffff) << 24);
     let staged = section.stage(inbox);
     let id = message_id(staged.sender, index, staged.number_last_sent(unused));
@@ -482,11 +515,9 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
     type Write = M;
 
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<M> {
-        if self.is_selective {
-            return self.read_any(section, index);
-        }
         let inbox = self.inbox(index)?;
-        inbox.receive(section.stage(inbox)).inspect(|_| record_receive(section, inbox, index))
+        let message = inbox.receive(section.stage(inbox))?;
+        self.admit(section, inbox, index).map(|()| message)
     }
 
     fn write(&mut self, section: &mut Section, index: &K, value: M) -> StepResult<()> {
@@ -504,16 +535,7 @@ impl<K: Data, M: Data> MappingMacro for Mailboxes<K, M> {
                 other => other.inspect(|()| record_local_send(section, inbox, index)),
             };
         }
-        let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
-        let staged = section.stage(&outbox);
-        let position = Outbox::staged_count(staged);
-        outbox.send(staged, &value, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(&value)))?;
-        if let (true, Some(recorder)) = (Outbox::staged_count(staged) > position, section.recorder()) {
-            // The number is off if another section sends first. Trace validation then identifies the message by value.
-            let id = message_id(self.inner.sender, index, outbox.next_sequence() + position as u64);
-            recorder.cause(true, |access| Cause::Sent(access, id));
-        }
-        Ok(())
+        self.send(section, index, &value, usize::MAX)
     }
 
     fn class(&self) -> Durability {

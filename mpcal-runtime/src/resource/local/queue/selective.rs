@@ -2,7 +2,7 @@
 //!
 //! The standard links of a model let a read choose its sender. If a step rejects the first message, the real inbox must
 //! offer the other senders' messages too, or the process would block where the model does not. A section receives
-//! selectively only after all its ordinary attempts have blocked, so other reads pay nothing for it.
+//! selectively only after an ordinary attempt has blocked, so other reads pay nothing for it.
 
 use std::sync::Arc;
 
@@ -32,11 +32,13 @@ impl<M> QueueState<M> {
         let senders = self.messages.iter().map(|message| message.sender).chain(own);
         let mut seen = std::collections::BTreeSet::new();
         let is_head = |(position, sender): &(usize, u64)| !staged.has_taken(*position) && seen.insert(*sender);
-        senders.enumerate().filter(is_head).map(|(position, _)| position).collect()
+        let most = self.counts.max_senders().saturating_add(staged.delivered.len());
+        senders.enumerate().filter(is_head).take(most).map(|(position, _)| position).collect()
     }
 
     /// Removes the messages that a committing section has consumed.
     pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging<M>) {
+        staged.positions().for_each(|position| self.counts.remove(self.messages[position].sender));
         staged.selected.sort_unstable();
         staged.selected.iter().rev().for_each(|position| drop(self.messages.remove(*position)));
         (staged.selected.len()..staged.taken).for_each(|_| drop(self.messages.pop_front()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::AtomicUsize;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -12,6 +12,7 @@ use super::endpoint::Endpoint;
 use super::incarnations::Incarnations;
 use super::persistence::MailboxWal;
 use super::routes::{RouteOptions, Routes};
+use super::senders::Senders;
 use super::unread::UnreadBytes;
 use super::versions::{UpgradeOptions, Versions};
 use super::{wire, Delivery, MailboxConfig, Mailboxes, MailboxesInner, Message};
@@ -19,8 +20,12 @@ use crate::host::{self, Channels, Listener};
 use crate::measure;
 use crate::resource::local::queue::Queue;
 use crate::resource::net::peers::Peers;
+use crate::txn::section::hash_process;
 use crate::value::Data;
 use crate::wal::Wal;
+
+/// A function that starts the tasks of recovered mailboxes.
+type Starter<K, M> = Box<dyn FnOnce() -> io::Result<Mailboxes<K, M>>>;
 
 /// A builder for [`Mailboxes`]. Created by [`Mailboxes::builder`].
 #[must_use]
@@ -33,6 +38,13 @@ pub struct MailboxesBuilder<K, M> {
     upgrades: UpgradeOptions,
     routes: RouteOptions,
     is_bulk: Option<fn(&M) -> bool>,
+    /// The ids of this node's processes that use a standard link.
+    senders: BTreeSet<String>,
+    /// The number of processes in the cluster that use that link.
+    member_count: usize,
+    smallest_bound: Option<usize>,
+    absent: Vec<K>,
+    unread: BTreeSet<K>,
 }
 
 impl<K: Data, M: Message> MailboxesBuilder<K, M> {
@@ -47,6 +59,11 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             upgrades: UpgradeOptions::default(),
             routes: RouteOptions::default(),
             is_bulk: None,
+            senders: BTreeSet::new(),
+            member_count: 0,
+            smallest_bound: None,
+            absent: Vec::new(),
+            unread: BTreeSet::new(),
         }
     }
 
@@ -126,7 +143,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// All other nodes must use durable mailboxes too.
     pub fn durable(mut self, wal: &Wal, name: &str) -> Self {
         self.config.delivery = Delivery::Durable;
-        self.log = Some(MailboxWal { wal: wal.clone(), name: name.to_owned() });
+        self.log = Some(MailboxWal { wal: wal.clone(), name: name.to_owned(), process: None });
         self
     }
 
@@ -157,6 +174,66 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
+    /// Gives each of the `local` processes its own queues. The link has `member_count` processes in the whole cluster.
+    pub(crate) fn senders(self, local: BTreeSet<String>, member_count: usize) -> Self {
+        Self { senders: local, member_count, ..self }
+    }
+
+    /// Declares the smallest bound that a write will have, so that receivers do not delay its acknowledgement.
+    pub(crate) fn smallest_bound(self, smallest_bound: Option<usize>) -> Self {
+        Self { smallest_bound, ..self }
+    }
+
+    /// Accepts messages for the mailboxes whose nodes are still `absent`, and for those that no process reads.
+    pub(crate) fn unreachable(self, absent: Vec<K>, unread: BTreeSet<K>) -> Self {
+        Self { absent, unread, ..self }
+    }
+
+    /// Returns the ids of the processes that get an endpoint of their own.
+    fn separate_processes(&self) -> BTreeSet<String> {
+        if self.senders.is_empty() {
+            return BTreeSet::new();
+        }
+
+        // The outboxes of an earlier layout may still hold messages.
+        let mut processes: BTreeSet<_> = self.log.iter().flat_map(MailboxWal::stored_processes).collect();
+
+        // Receivers recognize the node's own endpoint by its log or by its inboxes.
+        let is_anonymous = self.log.is_none() && self.local.is_empty();
+        let has_peers = self.member_count > self.senders.len();
+        if has_peers && (self.senders.len() > 1 || is_anonymous) {
+            let limit = self.config.max_connections.max(MailboxConfig::default().max_connections) / 4;
+            processes.extend(self.senders.iter().take(limit).cloned());
+
+            let count = self.senders.len();
+            if count > limit {
+                tracing::warn!(
+                    "only {limit} of this node's {count} processes on a link get their own connections, so a rejected \
+                     message can hold back those of the others: set `max_connections` to {}, or use more nodes",
+                    4 * count
+                );
+            }
+        }
+        processes
+    }
+
+    /// Returns a builder for the endpoint through which only the process `id` sends.
+    fn for_process(&self, id: String) -> Self {
+        let process = Some(id);
+        let log =
+            |log: &MailboxWal| MailboxWal { wal: log.wal.clone(), name: log.name.clone(), process: process.clone() };
+        Self {
+            local: self.local.clone(),
+            peers: self.peers.clone(),
+            log: self.log.as_ref().map(log),
+            upgrades: self.upgrades.clone(),
+            routes: RouteOptions { process, ..self.routes.clone() },
+            smallest_bound: self.smallest_bound,
+            absent: self.absent.clone(),
+            ..Self::new(&self.config)
+        }
+    }
+
     /// Opens the mailboxes. This call does not wait for any peer or for the resolution of its name.
     ///
     /// # Errors
@@ -167,7 +244,26 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// # Panics
     /// Panics if called outside a tokio runtime.
     pub fn open(self) -> io::Result<Mailboxes<K, M>> {
-        let Self { config, listener, local, peers, log, upgrades, routes: options, is_bulk } = self;
+        self.recover()?()
+    }
+
+    /// Recovers the stored messages of the node and of its processes, and returns the function that starts their
+    /// endpoints. Starting writes to the log, so it comes after everything that can refuse stored messages.
+    fn recover(self) -> io::Result<Starter<K, M>> {
+        let recover = |id: String| Ok((hash_process(&id), self.for_process(id).recover()?));
+        let separate: Vec<_> = self.separate_processes().into_iter().map(recover).collect::<io::Result<_>>()?;
+
+        let Self { mut config, listener, mut local, peers, log, upgrades, routes: options, is_bulk, .. } = self;
+        let process = options.process.as_deref().map(hash_process);
+        let send_limit = config.outbox_capacity.min(self.smallest_bound.unwrap_or(usize::MAX));
+        config.max_connections = config.max_connections.max(2 * self.member_count);
+        let mut senders = Senders {
+            is_alone: self.senders.len() == 1,
+            unread: self.unread.into_iter().map(|index| (index, OnceLock::new())).collect(),
+            capacity: config.inbox_capacity,
+            ..Senders::default()
+        };
+
         let delivery = config.delivery;
         if delivery == Delivery::Durable && log.is_none() {
             let message = "durable mailboxes need a log: open them with `Mailboxes::durable`";
@@ -182,39 +278,69 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             versions.own.max_message = options.limits.max_message.max(config.max_frame) as u64;
         }
         let unread = UnreadBytes::new(options.limits.max_unread.filter(|_| !delivery.is_reliable()));
+
         let book = peers.to_map();
         let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log, options));
         routes.open_outboxes(&book, &config)?;
+        self.absent.into_iter().try_for_each(|index| routes.open_absent(index, &config))?;
+
+        // The inboxes belong to the node's own endpoint.
+        if process.is_some() {
+            local.clear();
+        }
         let inbox = |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
         let inboxes: Vec<(K, Arc<Queue<M>>)> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
-        // This writes to the log, so it comes after everything that can refuse stored messages.
-        let incarnations = routes.log().map(Incarnations::next).transpose()?;
-        let endpoint = Arc::new(Endpoint {
-            session: host::unique()?,
-            inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone() as _)).collect(),
-            links: Mutex::default(),
-            members: Arc::default(),
-            sessions: Mutex::default(),
-            incarnations,
-            message_count: Arc::default(),
-            unread,
-            accepted: AtomicUsize::new(0),
-            warnings: host::Warnings::default(),
-            versions,
-            config,
-        });
-        endpoint.check_size()?;
-        let sender = endpoint.info(true).sender();
-        let address = listener.as_ref().map(Listener::local_addr).transpose()?;
-        let tasks = Arc::new(Mutex::new(JoinSet::new()));
-        routes.link(&book, &endpoint, &tasks);
-        if let Some(listener) = listener {
-            listener.reserve_for(&endpoint.members);
-            tasks.lock().spawn(host::boxed_task(endpoint.clone().listen(listener)));
+        if !self.senders.is_empty() {
+            inboxes.iter().for_each(|(_, inbox)| inbox.separate_senders());
         }
-        let follow = routes.clone().follow(endpoint, Arc::downgrade(&tasks));
-        tasks.lock().spawn(host::boxed_task(follow));
-        Ok(Mailboxes::new(MailboxesInner { inboxes, routes, address, sender, delivery, is_bulk, _tasks: tasks }))
+
+        Ok(Box::new(move || {
+            for (process, start) in separate {
+                senders.endpoints.insert(process, start()?);
+            }
+
+            let incarnations = routes.log().map(Incarnations::next).transpose()?;
+            let endpoint = Arc::new(Endpoint {
+                session: host::unique()?,
+                process,
+                send_limit,
+                inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone() as _)).collect(),
+                links: Mutex::default(),
+                members: Arc::default(),
+                sessions: Mutex::default(),
+                incarnations,
+                message_count: Arc::default(),
+                unread,
+                accepted: AtomicUsize::new(0),
+                warnings: host::Warnings::default(),
+                versions,
+                config,
+            });
+            endpoint.check_size()?;
+
+            let sender = endpoint.info(true).sender();
+            let address = listener.as_ref().map(Listener::local_addr).transpose()?;
+            let tasks = Arc::new(Mutex::new(JoinSet::new()));
+            routes.link(&book, &endpoint, &tasks);
+            if let Some(listener) = listener {
+                listener.reserve_for(&endpoint.members);
+                tasks.lock().spawn(host::boxed_task(endpoint.clone().listen(listener)));
+            }
+            let follow = routes.clone().follow(endpoint.clone(), Arc::downgrade(&tasks));
+            tasks.lock().spawn(host::boxed_task(follow));
+            Ok(Mailboxes::new(MailboxesInner {
+                inboxes,
+                routes,
+                address,
+                sender,
+                delivery,
+                is_bulk,
+                senders,
+                dead_letters: OnceLock::new(),
+                endpoint: Some(endpoint),
+                tasks,
+            }))
+        }))
     }
 }
 
@@ -228,12 +354,14 @@ fn open_inbox<K: Data, M: Message>(
     match log {
         None => Ok(Arc::new(Queue::measured(capacity, length))),
         Some(log) => log.claim::<M, _>(&format!("at {name}"), |store, recovered| {
-            let decoded = recovered.messages.into_iter().map(|bytes| wire::decode(&bytes).map(|m| (m, bytes)));
+            let decoded = recovered.messages.into_iter().flat_map(|(sender, messages)| {
+                messages.into_iter().map(move |bytes| Some((sender, wire::decode(&bytes)?, bytes)))
+            });
             let other = || {
                 let message = format!("the log holds messages of another type for mailbox {name}: add a migration");
                 io::Error::new(io::ErrorKind::InvalidData, message)
             };
-            let messages: Vec<(M, _)> = decoded.collect::<Option<_>>().ok_or_else(other)?;
+            let messages: Vec<(_, M, _)> = decoded.collect::<Option<_>>().ok_or_else(other)?;
             Ok(Queue::with_store(capacity, length, Some(store), recovered.taken, messages))
         }),
     }

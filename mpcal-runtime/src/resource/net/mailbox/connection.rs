@@ -41,7 +41,7 @@ const ACK_THRESHOLD: u64 = 32;
 const PIGGYBACK_THRESHOLD: u64 = ACK_THRESHOLD / 4;
 
 /// The longest time that an acknowledgement is delayed so that it can cover more messages.
-const ACK_DELAY: Duration = Duration::from_millis(5);
+pub(super) const ACK_DELAY: Duration = Duration::from_millis(5);
 
 /// The number of bytes of outgoing frames to batch into one write.
 const WRITE_BATCH: usize = 1 << 16;
@@ -425,6 +425,7 @@ impl ReceiveHalf {
                 wire::put(out, &Frame::Ack { mailbox: *position, sequence: taken });
                 *acked = taken;
             }
+            session.sources[*position as usize].record_acknowledged(*acked);
             let waits = *acked < taken;
             is_delayed |= waits;
             let flushes = barrier.is_some();

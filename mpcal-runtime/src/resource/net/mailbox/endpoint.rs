@@ -38,6 +38,10 @@ pub(super) struct Endpoint {
     /// A random id for this run of the node's process. It is sent in each handshake, so that peers can tell a
     /// reconnection from a restart.
     pub(super) session: u64,
+    /// The hash of the id of the process that this endpoint belongs to, or `None` if it belongs to the node.
+    pub(super) process: Option<u64>,
+    /// The smallest number of unacknowledged messages at which a sender blocks. Peers acknowledge well before that.
+    pub(super) send_limit: usize,
     /// The inboxes of the mailboxes that this node hosts. Each is paired with its serialized mailbox index, such as the
     /// `i` in a model's `network[i]`.
     pub(super) inboxes: Vec<(Vec<u8>, Arc<dyn Inbox>)>,
@@ -158,12 +162,13 @@ impl Endpoint {
             model: self.config.model,
             max_frame: u32::try_from(self.config.max_frame).unwrap_or(u32::MAX),
             session: self.session,
+            process: self.process,
             delivery: self.config.delivery,
             incarnation: self.incarnations.as_ref().map(|incarnations| incarnations.own()),
             sends,
             heartbeat: u32::try_from(self.config.heartbeat.as_millis()).unwrap_or(u32::MAX),
             window: u32::try_from(self.config.inbox_capacity).unwrap_or(u32::MAX),
-            outbox_capacity: u32::try_from(self.config.outbox_capacity).unwrap_or(u32::MAX),
+            outbox_capacity: u32::try_from(self.send_limit).unwrap_or(u32::MAX),
             mailboxes: self.inboxes.iter().map(|(index, _)| index.clone()).collect(),
         }
     }

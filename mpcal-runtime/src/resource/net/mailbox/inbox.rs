@@ -71,7 +71,9 @@ impl<M: Message> Inbox for Queue<M> {
             // With relaxed delivery, a full inbox drops the message.
             session.if_current(connection, |_| {
                 sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
-                    && self.try_push_from(message, sender, sequence.unwrap_or(0), charge.origin()).is_ok()
+                    && self
+                        .try_push_from(message, sender, sequence.unwrap_or(0), charge.origin(), config.max_messages)
+                        .is_ok()
             });
             return Ok(());
         };

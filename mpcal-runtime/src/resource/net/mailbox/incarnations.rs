@@ -72,7 +72,7 @@ impl Incarnations {
             let message = format!("log entry `{}` does not hold durable mailboxes: use another name", log.name);
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
-        let (this, is_new) = log.wal.claim(&log.name, |content| {
+        let (this, is_new) = log.wal.claim(&log.prefix(), |content| {
             let mut table = match content {
                 Some(content) => content.value().ok_or_else(other)?,
                 None => {
@@ -81,7 +81,7 @@ impl Incarnations {
                 }
             };
             table.own.epoch += 1;
-            let (core, wal, name) = (CellHeader::new(), log.wal.clone(), log.name.clone().into());
+            let (core, wal, name) = (CellHeader::new(), log.wal.clone(), log.prefix().into());
             Ok(Arc::new(Self { core, wal, name, table: Mutex::new(table), processes: Mutex::default() }))
         })?;
         if !is_new {
@@ -175,7 +175,7 @@ mod tests {
     fn stale_incarnation_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
-        let ours = Incarnations::next(&MailboxWal { wal, name: "net".to_owned() }).unwrap();
+        let ours = Incarnations::next(&MailboxWal { wal, name: "net".to_owned(), process: None }).unwrap();
         let admit = |epoch, process| ours.admit(Incarnation { identity: 1, epoch }, process).is_ok();
         assert!(admit(2, 10) && admit(2, 10), "the same process may reconnect");
         assert!(!admit(2, 11), "a second process with the same epoch is refused");

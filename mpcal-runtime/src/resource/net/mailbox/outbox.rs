@@ -9,13 +9,12 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::Arc;
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
 use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
-use super::persistence::{MailboxStore, RecoveredMailbox, Watermarks, LOCAL_SENDER};
+use super::persistence::{MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER};
 use super::wire;
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
@@ -109,8 +108,12 @@ impl Outbox {
         recovered: RecoveredMailbox,
     ) -> Self {
         let taken = recovered.taken.get(&LOCAL_SENDER).copied().unwrap_or(0);
-        let messages: VecDeque<_> =
-            recovered.messages.into_iter().map(|message| (Payload::Ready(message), FlushBarrier::default())).collect();
+        let messages: VecDeque<_> = recovered
+            .messages
+            .into_values()
+            .flatten()
+            .map(|message| (Payload::Ready(message), FlushBarrier::default()))
+            .collect();
         // Any recovered message may have been sent before the restart, so its acknowledgement must be accepted.
         let next = taken + 1 + messages.len() as u64;
         Self {
@@ -144,8 +147,15 @@ impl Outbox {
 
     /// Buffers `message` in `staged`, to be queued for sending when the critical section commits.
     ///
-    /// If the outbox is full, the section blocks. With relaxed (at-most-once) delivery, the message is dropped instead.
-    pub(super) fn send<M: Message>(&self, staged: &mut OutboxStaging, message: &M, is_bulk: bool) -> StepResult<()> {
+    /// If the outbox is full or has `bound` messages, the section blocks. With relaxed (at-most-once) delivery, the
+    /// message is dropped instead.
+    pub(super) fn send<M: Message>(
+        &self,
+        staged: &mut OutboxStaging,
+        message: &M,
+        is_bulk: bool,
+        bound: usize,
+    ) -> StepResult<()> {
         let (length, oversized, is_heavy) = {
             let queue = self.queue.lock();
             (queue.messages.len(), queue.oversized, self.is_heavy(&queue))
@@ -153,7 +163,7 @@ impl Outbox {
         if let Some(size) = oversized {
             return Err(self.too_large(size));
         }
-        if length + staged.messages.len() >= self.capacity || is_heavy {
+        if length + staged.messages.len() >= self.capacity.min(bound) || is_heavy {
             return if self.delivery.is_reliable() { Err(Abort::Retry) } else { Ok(()) };
         }
         if is_bulk {
@@ -334,11 +344,24 @@ impl Outbox {
         }
     }
 
+    /// Logs the last acknowledgement of a durable outbox, and returns the number of messages that remain.
+    pub(super) fn log_watermark(&self) -> usize {
+        let _guard = self.core.outside_change();
+        let queue = self.queue.lock();
+        if let Some(store) = self.store.as_ref().filter(|_| queue.completed > 0) {
+            let mut delta = store.delta();
+            delta.taken(LOCAL_SENDER, queue.first - 1);
+            store.wal().append(&[delta.into_entry()]);
+            store.mark_stored();
+        }
+        queue.messages.len()
+    }
+
     /// Returns the outbox's durable state: the last acknowledged sequence number and the queued messages.
-    fn content(&self) -> (Watermarks, Vec<Bytes>) {
+    fn content(&self) -> (Watermarks, StoredMessages) {
         let queue = self.queue.lock();
         let messages = queue.messages.iter().filter_map(|(message, _)| message.ready().cloned()).collect();
-        (Watermarks::from([(LOCAL_SENDER, queue.first - 1)]), messages)
+        (Watermarks::from([(LOCAL_SENDER, queue.first - 1)]), StoredMessages::from([(LOCAL_SENDER, messages)]))
     }
 }
 
@@ -388,7 +411,7 @@ impl Cell for Outbox {
         }
         let next = queue.first + queue.messages.len() as u64;
         let messages = staged.messages.iter().filter_map(Payload::ready);
-        (next..).zip(messages).for_each(|(number, message)| delta.sent(number, message));
+        (next..).zip(messages).for_each(|(number, message)| delta.sent(LOCAL_SENDER, number, message));
         Some((store.wal().clone(), delta.into_entry()))
     }
 

@@ -2,7 +2,8 @@
 //!
 //! The map is logged as a series of changes:
 //!
-//! - An insertion stores a message that this node sent and that has not been consumed yet.
+//! - An insertion stores a message that this node sent and that has not been consumed yet. Its sender is the
+//!   node, or in the inbox of a standard link one of the node's processes.
 //! - A removal records that a message and all earlier messages of the same sender were consumed. One removal can
 //!   therefore drop any number of messages. Its sequence number is called the sender's *watermark*.
 //!
@@ -32,24 +33,41 @@ pub(in crate::resource) const LOCAL_SENDER: u64 = 0;
 /// of the last message consumed from that sender.
 pub(in crate::resource) type Watermarks = BTreeMap<u64, u64>;
 
+/// The serialized, unconsumed messages of each local sender, oldest first.
+pub(in crate::resource) type StoredMessages = BTreeMap<u64, VecDeque<Bytes>>;
+
 /// The storage location of a set of durable mailboxes. They are all stored in the write-ahead log `wal`, each under a
 /// name that starts with `name`.
 pub(super) struct MailboxWal {
     pub(super) wal: Wal,
     pub(super) name: String,
+    /// The id of the process whose own outboxes these are, or `None` for the mailboxes of the node.
+    pub(super) process: Option<String>,
 }
 
 impl MailboxWal {
+    /// Returns the start of these mailboxes' names in the log.
+    pub(super) fn prefix(&self) -> String {
+        self.process.as_ref().map_or_else(|| self.name.clone(), |id| format!("{} from {id}:", self.name))
+    }
+
+    /// Returns the ids of the processes for which the log has outboxes that are not open.
+    pub(super) fn stored_processes(&self) -> Vec<String> {
+        let start = format!("{} from ", self.name);
+        let process = |name: String| Some(name.strip_prefix(&start)?.strip_suffix(':')?.to_owned());
+        self.wal.unclaimed().into_iter().filter_map(process).collect()
+    }
+
     /// Opens a durable inbox or outbox, and returns it. `make` builds the mailbox from its storage in the write-ahead
     /// log and from the state that was recovered there.
     ///
-    /// The mailbox's name in the log is `self.name` followed by `suffix`. Fails if that name is already in use.
+    /// The mailbox's name in the log is the [prefix](Self::prefix) followed by `suffix`. Fails if that name is in use.
     pub(super) fn claim<M: Message, R: LoggedResource>(
         &self,
         suffix: &str,
         make: impl FnOnce(MailboxStore, RecoveredMailbox) -> io::Result<R>,
     ) -> io::Result<Arc<R>> {
-        let name: Arc<str> = format!("{} {suffix}", self.name).into();
+        let name: Arc<str> = format!("{} {suffix}", self.prefix()).into();
         let types = self.wal.types(&self.name, vec![probe_schema::<M>()]);
         let (resource, is_new) = self.wal.claim_typed(&name, &types, |content, converter| {
             let other = || {
@@ -60,7 +78,7 @@ impl MailboxWal {
                 .as_ref()
                 .map_or(Some(RecoveredMailbox::default()), |c| RecoveredMailbox::read(c))
                 .ok_or_else(other)?;
-            for message in &mut recovered.messages {
+            for message in recovered.messages.values_mut().flatten() {
                 if let Some(converter) = converter {
                     *message = converter.payload(message, None)?.into();
                 }
@@ -87,22 +105,23 @@ pub(in crate::resource) struct RecoveredMailbox {
     pub(in crate::resource) taken: Watermarks,
     /// The serialized messages that this node had sent to the mailbox and that were still unconsumed, oldest first.
     /// Messages from remote senders are not stored here, because those senders retransmit them.
-    pub(in crate::resource) messages: VecDeque<Bytes>,
+    pub(in crate::resource) messages: StoredMessages,
 }
 
 impl RecoveredMailbox {
     /// Replays a mailbox's log entries. Returns `None` if they are malformed or their sequence numbers are out of
     /// order.
     fn read(content: &ResourceContent) -> Option<Self> {
-        let (mut taken, mut messages) = (Watermarks::new(), VecDeque::new());
+        let Self { mut taken, mut messages } = Self::default();
         content.entries(|(sender, number): (u64, u64), message| {
             let last = taken.entry(sender).or_default();
             if let Some(message) = message {
-                let is_next = sender == LOCAL_SENDER && number == *last + messages.len() as u64 + 1;
+                let messages = messages.entry(sender).or_default();
+                let is_next = number == *last + messages.len() as u64 + 1;
                 return is_next.then(|| messages.push_back(Bytes::copy_from_slice(message)));
             }
             let count = usize::try_from(number.checked_sub(std::mem::replace(last, number))?).ok()?;
-            if sender == LOCAL_SENDER {
+            if let Some(messages) = messages.get_mut(&sender) {
                 messages.drain(..count.min(messages.len()));
             }
             Some(())
@@ -145,18 +164,20 @@ impl MailboxStore {
     ///
     /// `taken` has the last consumed sequence number of each sender. `messages` are the unconsumed messages that this
     /// node sent.
-    pub(in crate::resource) fn snapshot(&self, taken: Watermarks, messages: Vec<Bytes>) -> Option<ChangeEmitter> {
+    pub(in crate::resource) fn snapshot(&self, taken: Watermarks, messages: StoredMessages) -> Option<ChangeEmitter> {
         let name = self.is_stored.load(Ordering::Relaxed).then(|| self.name.clone())?;
         Some(Box::new(move |to| {
-            let first = taken.get(&LOCAL_SENDER).map_or(1, |last| last + 1);
             let mut whole = MailboxDelta(Entry::entries(&name, true));
-            for (sender, number) in taken {
+            for (&sender, &number) in &taken {
                 whole.taken(sender, number);
                 whole.0.emit_if_full(to);
             }
-            for (number, message) in (first..).zip(messages) {
-                whole.sent(number, &message);
-                whole.0.emit_if_full(to);
+            for (sender, messages) in messages {
+                let first = taken.get(&sender).map_or(1, |last| last + 1);
+                for (number, message) in (first..).zip(messages) {
+                    whole.sent(sender, number, &message);
+                    whole.0.emit_if_full(to);
+                }
             }
             whole.0.into_emitter()(to);
         }))
@@ -164,15 +185,15 @@ impl MailboxStore {
 
     /// Closes the mailbox's storage. The write-ahead log takes over the mailbox's final state, so that the mailbox can
     /// later be reopened under the same name.
-    pub(in crate::resource) fn release(&self, taken: Watermarks, messages: Vec<Bytes>) {
+    pub(in crate::resource) fn release(&self, taken: Watermarks, messages: StoredMessages) {
         self.wal.release(&self.name, || self.snapshot(taken, messages).map(ResourceContent::from_emitter));
     }
 }
 
 impl MailboxDelta {
-    /// Records that this node has sent the message with sequence number `number`.
-    pub(in crate::resource) fn sent(&mut self, number: u64, message: &[u8]) {
-        self.0.add(&(LOCAL_SENDER, number), Some(message));
+    /// Records that the local `sender` has sent the message with sequence number `number`.
+    pub(in crate::resource) fn sent(&mut self, sender: u64, number: u64, message: &[u8]) {
+        self.0.add(&(sender, number), Some(message));
     }
 
     /// Records in this log entry that the mailbox's messages from `sender` have been consumed, up to and including

@@ -44,8 +44,10 @@ pub(super) struct Routes<K: Data> {
 }
 
 /// The builder's settings for all routes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RouteOptions {
+    /// The id of the process that the outboxes belong to, or `None` if they belong to the node.
+    pub(super) process: Option<String>,
     pub(super) limits: ByteLimits,
     /// The channel to select at each address in the address book.
     pub(super) channel: Option<String>,
@@ -120,11 +122,14 @@ impl<K: Data> Routes<K> {
         outbox.post(message, marks)
     }
 
+    pub(super) fn outboxes(&self) -> Vec<(K, Arc<Outbox>)> {
+        let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
+        self.table.read().iter().filter_map(entry).collect()
+    }
+
     /// Waits until every outbox has reached `goal` or has left the address book.
     pub(super) async fn reach(&self, goal: DrainGoal) {
-        let entry = |(index, route): (&K, &Route)| Some((index.clone(), route.outbox()?.clone()));
-        let outboxes: Vec<_> = self.table.read().iter().filter_map(entry).collect();
-        for (index, outbox) in outboxes {
+        for (index, outbox) in self.outboxes() {
             tokio::select! {
                 biased;
                 () = outbox.reach(goal) => {}
@@ -155,11 +160,20 @@ impl<K: Data> Routes<K> {
         result
     }
 
+    /// Opens an outbox for a mailbox that has no address yet.
+    pub(super) fn open_absent(&self, index: K, config: &MailboxConfig) -> io::Result<()> {
+        let outbox = self.open_outbox(&index, config)?;
+        self.table.write().insert(index, Route::Removed(outbox));
+        Ok(())
+    }
+
     fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
-        let (name, limits) = (index.to_value().to_string(), self.options.limits);
+        let index = index.to_value();
+        let limits = self.options.limits;
+        let name = self.options.process.as_ref().map_or_else(|| index.to_string(), |id| format!("{index} from {id}"));
         match &self.log {
             None => Ok(Arc::new(Outbox::new(config, limits, name, None, RecoveredMailbox::default()))),
-            Some(log) => (self.recover)(log, &format!("to {name}"), &|store, recovered| {
+            Some(log) => (self.recover)(log, &format!("to {index}"), &|store, recovered| {
                 Outbox::new(config, limits, name.clone(), Some(store), recovered)
             }),
         }

@@ -5,7 +5,7 @@
 //! wake-ups and acknowledge. Each of these operations runs while the session's connection number is locked.
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 use std::task::Context;
 
@@ -26,6 +26,15 @@ pub(super) const MAX_SESSIONS: usize = 4096;
 pub(super) struct Sessions(VecDeque<Arc<ReceiverSession>>);
 
 impl Sessions {
+    /// Returns `true` if a connected peer has yet to be told of a message that this node has consumed.
+    pub(super) fn owe_acknowledgements(&self) -> bool {
+        let connected = self.0.iter().filter(|session| Arc::strong_count(session) > 1);
+        connected.flat_map(|session| &session.sources).any(|source| {
+            let state = source.state.lock();
+            state.flushing.is_some() || state.taken > source.acknowledged.load(Ordering::Relaxed)
+        })
+    }
+
     /// Returns the session of the remote process `id`, which records the messages received from that process. Creates
     /// the session if necessary. Returns `None` if the table is full and every session is still in use.
     ///
@@ -52,6 +61,7 @@ impl Sessions {
             Arc::new(InboundStream {
                 state,
                 notify: notify.clone(),
+                acknowledged: AtomicU64::new(taken),
                 sender: id,
                 position,
                 message_count: message_count.clone(),
@@ -121,6 +131,8 @@ impl ReceiverSession {
 /// The stream of messages from one remote process to one local inbox.
 pub(super) struct InboundStream {
     state: Mutex<SourceState>,
+    /// The sequence number of the last acknowledgement that a connection has sent.
+    acknowledged: AtomicU64,
     notify: Arc<MailboxNotify>,
     /// The id of the remote process that sends this stream's messages. It equals the id of that process's
     /// `ReceiverSession`.
@@ -175,6 +187,10 @@ pub(super) enum Arrival {
 }
 
 impl InboundStream {
+    pub(super) fn record_acknowledged(&self, sequence: u64) {
+        self.acknowledged.store(sequence, Ordering::Relaxed);
+    }
+
     /// Checks the sequence number of a message that has arrived with reliable or durable delivery. If it is the
     /// expected number, records the arrival.
     ///

@@ -42,8 +42,8 @@ pub(super) struct UpgradeOptions {
     pub(super) accepts_other_versions: bool,
 }
 
-/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. Receivers ignore any bytes
-/// after it.
+/// The part of a node's description that follows its [`PeerInfo`] since wire version 6. [`PeerInfo::process`] may
+/// follow it, and receivers ignore any further bytes.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct VersionInfo {
     /// The fingerprint of the message schema, or `None` if the message type has no schema.
@@ -102,6 +102,9 @@ impl Versions {
         info.mailboxes.iter_mut().for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
         let mut bytes = encode(&info);
         encode_into(&mut bytes, &self.own);
+        if info.process.is_some() {
+            encode_into(&mut bytes, &info.process);
+        }
         bytes
     }
 
@@ -119,7 +122,8 @@ impl Versions {
         if version == wire::VERSION_5 {
             return Ok((decode(bytes).ok_or(malformed)?, VersionInfo::default()));
         }
-        let ((mut info, versions), _) = decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
+        let ((mut info, versions), rest) = decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
+        info.process = decode_prefix::<Option<u64>>(rest).and_then(|(process, _)| process);
         // An index that this node's type lacks keeps its position in the list, as an overlong varint that equals none.
         let unknown = || vec![u8::MAX; 11];
         info.mailboxes.iter_mut().for_each(|index| *index = (self.index_from_wire)(index).unwrap_or_else(unknown));

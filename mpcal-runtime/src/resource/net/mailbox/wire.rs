@@ -144,13 +144,22 @@ pub(super) struct PeerInfo {
     pub(super) max_frame: u32,
     /// The mailboxes that the node hosts. Each is given by its serialized index, the `i` in a model's `network[i]`.
     pub(super) mailboxes: Vec<Vec<u8>>,
+    /// The hash of the id of the one process that sends through this endpoint, if the endpoint belongs to a process.
+    /// It travels after the `VersionInfo`, where earlier releases ignore it.
+    #[serde(skip)]
+    pub(super) process: Option<u64>,
 }
 
 impl PeerInfo {
-    /// Returns an id under which an inbox keeps this node's messages in order. It stays the same when the node restarts.
+    /// Returns an id under which an inbox keeps this endpoint's messages in order. It stays the same when the node
+    /// restarts, unless the endpoint has no log, no process and no inbox to be recognized by.
     pub(super) fn sender(&self) -> u64 {
-        let hash = || BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.mailboxes);
-        self.incarnation.map_or_else(hash, |incarnation| incarnation.identity)
+        match (self.incarnation, self.process) {
+            (Some(incarnation), _) => incarnation.identity,
+            (None, Some(process)) => process,
+            (None, None) if self.mailboxes.is_empty() => self.session,
+            (None, None) => BuildHasherDefault::<DefaultHasher>::new().hash_one(&self.mailboxes),
+        }
     }
 }
 

@@ -1,0 +1,177 @@
+//! The mailboxes of a node's links, and the durable messages that they hold when a step fails or the node ends.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::cluster::ResourceSettings;
+use super::error::{Error, Result};
+use super::node::NodeCore;
+use crate::host::Boxed;
+use crate::resource::{Delivery, DrainGoal, MailboxConfig, Mailboxes, MailboxesBuilder};
+use crate::txn::section::Section;
+use crate::value::{Data, Value};
+
+/// The survey's findings about one standard link.
+#[derive(Default)]
+pub(super) struct LinkPlan {
+    /// The indices of all inboxes, or `None` if they depend on a checker-only constant.
+    pub(super) indices: Option<Vec<Value>>,
+    /// The processes that may read any inbox, because they compute its index.
+    pub(super) computed_readers: BTreeSet<usize>,
+    /// The capacities of the link's `BoundedLink` clauses, as far as a node can evaluate them.
+    pub(super) bounds: BTreeSet<usize>,
+}
+
+/// The mailboxes of a durable link, without their types.
+pub(super) trait DurableLink: Send + Sync {
+    fn settle(&self) -> Vec<(Value, usize)>;
+    fn delivered(&self) -> Boxed<()>;
+    fn describe_received(&self, section: &mut Section, link: &str) -> Vec<(String, String)>;
+}
+
+impl<K: Data, M: Data> DurableLink for Mailboxes<K, M> {
+    fn settle(&self) -> Vec<(Value, usize)> {
+        Mailboxes::settle(self).into_iter().map(|(index, count)| (index.to_value(), count)).collect()
+    }
+
+    fn delivered(&self) -> Boxed<()> {
+        let mailboxes = self.clone();
+        Box::pin(async move { mailboxes.reach(DrainGoal::Empty).await })
+    }
+
+    fn describe_received(&self, section: &mut Section, link: &str) -> Vec<(String, String)> {
+        Mailboxes::describe_received(self, section, link)
+    }
+}
+
+impl NodeCore {
+    /// Returns the node's mailboxes for the link over `variable`.
+    pub(super) fn mailboxes<K: Data, M: Data>(
+        &self,
+        variable: &str,
+        delivery: Delivery,
+        settings: &ResourceSettings,
+    ) -> Result<Mailboxes<K, M>> {
+        let mailboxes =
+            self.shared(&format!("the link {variable}"), || self.open_link::<K, M>(variable, delivery, settings))?;
+
+        let opened = mailboxes.delivery();
+        if opened != delivery {
+            let message = format!("`{variable}` is both a {opened} and a {delivery} link: map it in one way only");
+            return Err(Error::new(message));
+        }
+        Ok(mailboxes)
+    }
+
+    fn open_link<K: Data, M: Data>(
+        &self,
+        variable: &str,
+        delivery: Delivery,
+        settings: &ResourceSettings,
+    ) -> Result<Mailboxes<K, M>> {
+        let typed = |(index, process): (Value, usize)| Some((K::from_value(&index).ok()?, process));
+        let receivers: Vec<_> = self.plan.receivers(variable).into_iter().filter_map(typed).collect();
+        let local = receivers.iter().filter(|(_, process)| self.is_local(*process));
+
+        let config = MailboxConfig { delivery, ..self.mailbox_config(settings) };
+        let builder = match self.plan.links.get(variable) {
+            Some(link) => self.standard_builder(variable, link, &receivers, config),
+            None => Mailboxes::builder(&config),
+        };
+        let mut builder = builder
+            .listener(self.listener(variable)?)
+            .local(local.map(|(index, _)| index.clone()))
+            .peers(&self.peers(variable, receivers))
+            .model_name(self.model)
+            .accept_other_versions(self.cluster.settings.accept_other_versions)
+            .max_message(settings.max_message.unwrap_or(0));
+        if delivery == Delivery::Durable {
+            builder = builder.durable(&self.wal()?, &self.stored_name(variable, None)?);
+        }
+
+        let mailboxes = builder.open()?;
+        self.drain(&mailboxes);
+        if delivery == Delivery::Durable {
+            self.register_durable(self.qualified(variable), &mailboxes);
+        }
+        Ok(mailboxes)
+    }
+
+    /// Returns a builder for mailboxes with one queue for each pair of a sending process and an inbox.
+    fn standard_builder<K: Data, M: Data>(
+        &self,
+        variable: &str,
+        link: &LinkPlan,
+        receivers: &[(K, usize)],
+        mut config: MailboxConfig,
+    ) -> MailboxesBuilder<K, M> {
+        let members = &self.plan.members[variable];
+        let local = members.iter().filter(|process| self.is_local(**process));
+        let senders = local.map(|process| self.plan.processes[*process].id.to_string()).collect();
+
+        // A limit that the operator has left at its default must not block a send that the model allows.
+        let default = MailboxConfig::default();
+        if (config.inbox_capacity, config.outbox_capacity) == (default.inbox_capacity, default.outbox_capacity) {
+            config.inbox_capacity = link.bounds.iter().copied().fold(default.inbox_capacity, usize::max);
+            config.outbox_capacity = config.inbox_capacity;
+        }
+        if config.max_messages == default.max_messages {
+            let inbox_count = receivers.iter().filter(|(_, process)| self.is_local(*process)).count();
+            let needed = config.inbox_capacity.saturating_mul(members.len() * inbox_count);
+            config.max_messages = needed.max(default.max_messages);
+        }
+
+        let absent = receivers.iter().filter(|(_, process)| self.placement[*process].is_none());
+        let mut unread: BTreeSet<K> =
+            link.indices.iter().flatten().filter_map(|index| K::from_value(index).ok()).collect();
+        for (index, _) in receivers {
+            unread.remove(index);
+        }
+
+        Mailboxes::builder(&config)
+            .senders(senders, members.len())
+            .smallest_bound(link.bounds.first().copied())
+            .unreachable(absent.map(|(index, _)| index.clone()).collect(), unread)
+    }
+
+    fn register_durable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {
+        let ids = &self.cluster.settings.set_aside;
+        if !ids.is_empty() {
+            let directory = self.data().join(format!("{}.set-aside", self.spec().name));
+            mailboxes.set_aside(name.clone(), ids.clone(), directory);
+        }
+        self.root().resources.lock().durable_links.push((name, Arc::new(mailboxes.clone())));
+    }
+
+    /// Returns the durable links of all models on the node, each with its name.
+    pub(super) fn durable_links(&self) -> Vec<(String, Arc<dyn DurableLink>)> {
+        self.root().resources.lock().durable_links.clone()
+    }
+
+    /// Describes the durable messages that their receivers have not acknowledged, or returns `None` if there are none.
+    pub(super) fn undelivered(&self) -> Option<String> {
+        let mut outboxes = Vec::new();
+        for (name, link) in self.durable_links() {
+            outboxes.extend(link.settle().into_iter().map(|(index, count)| format!("{count} to `{name}[{index}]`")));
+        }
+        (!outboxes.is_empty()).then(|| outboxes.join(", "))
+    }
+
+    /// Records the durable messages that the failed `section` of `process` has read, for the node's error.
+    pub(super) fn note_failure(&self, process: usize, section: &mut Section) {
+        let process = self.plan.describe(process);
+        for (name, link) in self.durable_links() {
+            for (id, message) in link.describe_received(section, &name) {
+                self.root().resources.lock().failure_notes.push_str(&format!(
+                    "\n  note: `{process}` read the durable message {message}, and gets it again after a restart\
+                     \n  help: to move the message to a file, start the node with `--set-aside {id}`"
+                ));
+            }
+        }
+    }
+
+    /// Converts the failure of an archetype, and names the durable messages that may have caused it.
+    pub(super) fn explain_failure(&self, error: &crate::base::error::Error) -> Error {
+        Error::new(format!("{error}{}", self.resources.lock().failure_notes))
+    }
+}

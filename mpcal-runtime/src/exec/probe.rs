@@ -1,0 +1,113 @@
+//! The probe through which another task asks a running archetype for its status.
+//!
+//! A request makes the driver attempt its next step with an explanation. Until then, the driver only tests a flag.
+
+use std::future::{poll_fn, Future};
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+
+use crate::host;
+use crate::txn::explanation::BlockedPath;
+use crate::txn::wait_list::Notifier;
+
+/// The time that a driver has to answer.
+const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+
+/// The execution state of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Activity {
+    /// The process has just taken a step.
+    Running,
+    /// Every path through the process's next step is blocked.
+    Blocked,
+    /// A step has not ended within a second, for example because it waits for the disk or for replicas.
+    Committing,
+    /// The process has terminated.
+    Done,
+    /// The process has failed, or its node was stopped.
+    Stopped,
+}
+
+/// A driver's answer to a probe.
+#[derive(Clone)]
+pub(crate) struct Report {
+    pub(crate) activity: Activity,
+    pub(crate) label: Option<&'static str>,
+    pub(crate) paths: Vec<BlockedPath>,
+}
+
+impl From<Activity> for Report {
+    fn from(activity: Activity) -> Self {
+        Self { activity, label: None, paths: Vec::new() }
+    }
+}
+
+/// The state that a driver shares with the tasks that ask for its status.
+#[derive(Default)]
+pub(crate) struct Probe {
+    /// The signal on which the driver sleeps.
+    pub(crate) alarm: Arc<Notifier>,
+    is_requested: AtomicBool,
+    state: Mutex<ProbeState>,
+}
+
+#[derive(Default)]
+struct ProbeState {
+    requests: Vec<oneshot::Sender<Report>>,
+    /// The final activity, once the driver has ended.
+    end: Option<Activity>,
+}
+
+impl Probe {
+    /// Asks the driver for its status.
+    pub(crate) async fn ask(&self) -> Report {
+        let (request, answer) = oneshot::channel();
+        {
+            let mut state = self.state.lock();
+            if let Some(activity) = state.end {
+                return activity.into();
+            }
+            state.requests.retain(|request| !request.is_closed());
+            state.requests.push(request);
+            self.is_requested.store(true, Ordering::SeqCst);
+        }
+        self.alarm.wake_task();
+
+        let answer = host::timeout(ANSWER_LIMIT, answer).await;
+        answer.ok().and_then(Result::ok).unwrap_or_else(|| Activity::Committing.into())
+    }
+
+    #[inline]
+    pub(crate) fn is_requested(&self) -> bool {
+        self.is_requested.load(Ordering::SeqCst)
+    }
+
+    /// Awaits `sleep`, which must wait on [`alarm`](Self::alarm). A request ends the wait with the default value.
+    pub(crate) async fn interrupt<T: Default>(&self, mut sleep: Pin<&mut impl Future<Output = T>>) -> T {
+        poll_fn(|cx| match sleep.as_mut().poll(cx) {
+            Poll::Pending if self.is_requested() => Poll::Ready(T::default()),
+            polled => polled,
+        })
+        .await
+    }
+
+    /// Answers all open requests.
+    pub(crate) fn answer(&self, report: &Report) {
+        let mut state = self.state.lock();
+        self.is_requested.store(false, Ordering::SeqCst);
+        state.requests.drain(..).for_each(|request| drop(request.send(report.clone())));
+    }
+
+    /// Answers all open and future requests with `activity`.
+    pub(crate) fn end(&self, activity: Activity) {
+        self.state.lock().end = Some(activity);
+        self.answer(&activity.into());
+    }
+}

@@ -1,0 +1,28 @@
+//! The end of a node's mailboxes: their last acknowledgements, and the messages that remain.
+
+use super::connection::ACK_DELAY;
+use super::{Delivery, Mailboxes, Message};
+use crate::host;
+use crate::value::Data;
+
+impl<K: Data, M: Message> Mailboxes<K, M> {
+    /// Waits until this node has acknowledged every message that it has consumed from a connected sender.
+    pub(crate) async fn acknowledged(&self) {
+        let Some(endpoint) = &self.inner.endpoint else { return };
+        while endpoint.sessions.lock().owe_acknowledgements() {
+            host::sleep(ACK_DELAY).await;
+        }
+    }
+
+    /// Returns the index and the length of each durable outbox that is not empty.
+    ///
+    /// Also logs the acknowledgements so far, so that a restarted node does not take those messages for undelivered.
+    pub(crate) fn settle(&self) -> Vec<(K, usize)> {
+        if self.inner.delivery != Delivery::Durable {
+            return Vec::new();
+        }
+
+        let outboxes = self.endpoints().flat_map(|endpoint| endpoint.inner.routes.outboxes());
+        outboxes.map(|(index, outbox)| (index, outbox.log_watermark())).filter(|(_, count)| *count > 0).collect()
+    }
+}

@@ -1,0 +1,75 @@
+//! The record of why each path through a critical section is blocked. A section keeps it only on request.
+
+use std::fmt;
+
+use crate::value::Value;
+
+/// The maximum number of distinct paths that an explanation lists.
+const MAX_PATHS: usize = 32;
+
+/// One blocked path through a step, that is, one combination of its `either` and `with` choices and of its senders.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BlockedPath {
+    /// The statement at which the path stops.
+    pub obstacle: Obstacle,
+    /// The values that the path has read before, each with its parameter and index, such as `net[1]`.
+    pub reads: Vec<(String, Value)>,
+}
+
+/// The statement that blocks a path through a step.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Obstacle {
+    /// An `await` whose condition is false.
+    Guard {
+        /// The condition, as written in the model.
+        expression: &'static str,
+        /// The file, line and column of the condition.
+        place: &'static str,
+    },
+    /// A read of this parameter and index, whose resource has no value yet.
+    Read(String),
+    /// A write to this parameter and index, whose resource is full.
+    Write(String),
+    /// A `with` that chooses from an empty set.
+    EmptySet,
+    /// Code that gives no reason, such as a resource that refuses to commit.
+    #[default]
+    Other,
+}
+
+impl fmt::Display for BlockedPath {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.obstacle {
+            Obstacle::Guard { expression, place } => write!(f, "`await {expression}` is false ({place})")?,
+            Obstacle::Read(resource) => write!(f, "waits to read `{resource}`")?,
+            Obstacle::Write(resource) => write!(f, "waits to write `{resource}`")?,
+            Obstacle::EmptySet => f.write_str("`with` chooses from an empty set")?,
+            Obstacle::Other => f.write_str("waits for a resource")?,
+        }
+
+        for (position, (resource, value)) in self.reads.iter().enumerate() {
+            let separator = if position == 0 { " after reading" } else { "," };
+            write!(f, "{separator} {resource} = {value}")?;
+        }
+        Ok(())
+    }
+}
+
+/// The blocked paths of one step so far.
+#[derive(Default)]
+pub(crate) struct Explanation {
+    pub(crate) current: BlockedPath,
+    pub(crate) paths: Vec<BlockedPath>,
+}
+
+impl Explanation {
+    /// Adds the current path to the blocked ones.
+    pub(crate) fn end_path(&mut self) {
+        let path = std::mem::take(&mut self.current);
+        if self.paths.len() < MAX_PATHS && !self.paths.contains(&path) {
+            self.paths.push(path);
+        }
+    }
+}
