@@ -225,9 +225,8 @@ struct WalInner {
     migrations: Migrations,
     opaque_sets: OnceLock<Arc<opaque_sets::SetHistory>>,
     deferred: DeferredQueue,
-    /// `true` if some resource could not be opened from this log. A program upgrade must then stay reversible, so
-    /// closing the log does not write the new schemas and converted values of the resources that did open. The previous
-    /// version of the program can thus still open the log.
+    /// `true` if some resource could not be opened. Closing the log then writes no new schemas or converted values of
+    /// the other resources, so that the previous version of the program can still open it.
     has_refused: AtomicBool,
     /// The length in bytes of the torn tail that was discarded when the log was opened.
     torn: u64,

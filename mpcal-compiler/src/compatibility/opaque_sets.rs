@@ -11,10 +11,22 @@ pub(super) fn findings(old: &Model, new: &Model, subjects: &[Subject]) -> Vec<Fi
 
     let mut findings = Vec::new();
     for before in &removed {
-        let Some(after) = added.iter().find(|after| after.rust == before.rust) else { continue };
+        let renamed = added.iter().copied().find(|after| after.rust == before.rust);
+        let alike = new.annotations.opaque.iter().find(|after| after.rust == before.rust);
+        let Some(after) = renamed.or(alike) else { continue };
+        let edit = if renamed.is_some() { "seems to be renamed to" } else { "is removed but has the type of" };
+
         for Subject { area, name, is_declared, .. } in subjects.iter().filter(|subject| subject.has_dynamic_part) {
             // Only a generated node converts, and only the values in its log.
-            let (impact, effect, help) = if *area == Area::Wire || !is_declared {
+            let is_converted = *area == Area::Storage && *is_declared;
+            if renamed.is_none() && !is_converted {
+                continue;
+            }
+
+            let (impact, effect, help) = if renamed.is_none() {
+                let help = "run the old model once with this version of the runtime, which lists its sets".to_owned();
+                (Impact::Conditional, "move to that set unless the log lists both", Some(help))
+            } else if !is_converted {
                 let help = format!("keep the name `{}`, or give `{name}` a static type first", before.name);
                 (Impact::Conditional, "differ from the new ones", Some(help))
             } else if added.len() > 1 {
@@ -25,7 +37,7 @@ pub(super) fn findings(old: &Model, new: &Model, subjects: &[Subject]) -> Vec<Fi
             };
 
             let message = format!(
-                "`{}` seems to be renamed to `{}`, and its elements in the dynamic part of `{name}` {effect}",
+                "`{}` {edit} `{}`, and its elements in the dynamic part of `{name}` {effect}",
                 before.name, after.name
             );
             findings.push(Finding {
