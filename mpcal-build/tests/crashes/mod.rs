@@ -126,7 +126,7 @@ fn the_crashes_of_a_pluscal_translation_are_replaced_with_it() {
 fn the_scheduler_needs_no_crash_branch() {
     let model = include_str!("../../../tests/deployment/models/sched.tla");
     let configuration = include_str!("../../../tests/deployment/models/sched.cfg");
-    let smaller = configuration.replace("MaxJobs = 2", "MaxJobs = 1").replace("MaxFaults = 1", "MaxFaults = 0");
+    let smaller = configuration.replace("MaxJobs = 2", "MaxJobs = 1").replace("NumWorkers = 2", "NumWorkers = 1");
     let verify = "verify --deny unchecked-crash m.tla";
     Project::new(&[("m.tla", model), ("m.cfg", &smaller)]).expect(verify, 0, PASSED);
 

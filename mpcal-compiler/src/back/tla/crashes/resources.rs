@@ -138,9 +138,11 @@ impl<'a> CrashPrinter<'a> {
         self.assign(name, &leases.map(function(&holders, &format!("{}[self] \\cup {grantors}", leases.entry))));
     }
 
-    /// Removes the pending calls of the processes that do not log them.
+    /// Removes the pending calls of the processes that start over.
+    ///
+    /// Such a process may never read the failure of a logged call, which must then not count as being in progress.
     fn forget_calls(&mut self, global: VariableId, index_count: usize) {
-        let forgetful = self.on_node(self.instances.iter().filter(|instance| !instance.storage.recovers()));
+        let forgetful = self.on_node(self.instances.iter().filter(|instance| !instance.storage.is_durable));
 
         let name = self.variable(global);
         let calls = self.entries(&name, index_count);
