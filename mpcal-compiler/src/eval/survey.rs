@@ -103,7 +103,7 @@ impl Survey {
 /// Evaluates the keys of `part` for the process `id`. As on a node, an index that has no value claims nothing.
 fn keys(context: &EvalContext<'_>, part: &Part<'_, '_>, id: &Value) -> Vec<Option<Value>> {
     match part {
-        Part::Whole => vec![None],
+        Part::Whole | Part::AllInboxes => vec![None],
         Part::OwnInboxes { .. } => vec![Some(id.clone())],
         Part::Entries(keys) => {
             let values = keys.iter().filter_map(|key| match key {

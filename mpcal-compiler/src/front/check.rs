@@ -5,6 +5,7 @@
 
 mod assigned_before_call;
 mod call_in_one_step;
+mod computed_inbox;
 mod eager_read;
 mod impossible_label;
 mod initial_order;
@@ -21,6 +22,7 @@ mod standard_mapping;
 mod unchecked_crash;
 mod yield_paths;
 
+pub(crate) use computed_inbox::warn_computed_inboxes;
 pub(crate) use impossible_label::warn_impossible_labels;
 pub(crate) use link_across_crash::warn_repeated_messages;
 pub(crate) use old_value::warn_old_values;

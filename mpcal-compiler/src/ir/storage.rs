@@ -9,7 +9,7 @@ pub(crate) mod uses;
 
 use self::uses::Access;
 use super::normal::Normal;
-use super::resolved::{Argument, Expr, MappingMacroId, Model, Process, Standard, VariableId, VariableKind};
+use super::resolved::{Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind};
 
 /// The guarantee that a link's mailboxes give across a crash.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -148,6 +148,21 @@ impl<'m> ParameterStorage<'m> {
             Backing::Standard(standard) => Delivery::of(standard),
             Backing::Memory | Backing::Log | Backing::Custom => None,
         }
+    }
+
+    /// Returns an index at which the process may read any inbox of a link. Returns `None` if the indices of its reads
+    /// are all fixed, or all start with `self`.
+    pub(crate) fn computed_inbox(&self, fixed: &[VariableId]) -> Option<&'m Expr> {
+        if self.delivery().is_none() || self.keys(fixed).is_some() {
+            return None;
+        }
+
+        let is_self = |e: &Expr| matches!(e.kind, ExprKind::SelfId);
+        let is_own =
+            |e: &Expr| is_self(e) || matches!(&e.kind, ExprKind::Tuple(parts) if parts.first().is_some_and(is_self));
+        let reads = self.accesses.iter().filter(|access| !access.is_write);
+        let foreign = reads.filter_map(|access| access.indices.first().copied()).filter(|index| !is_own(index));
+        foreign.min_by_key(|index| uses::is_fixed(index, fixed))
     }
 
     /// Returns the indices of each entry that lives on the process's node. Returns `None` if the parameter has no

@@ -2,11 +2,12 @@
 
 pub(super) const HELP: &str = "\
 commands:
-  status            show the state of each node
+  status            show the state of each node, and why its processes are blocked
   send NODE JSON    send a request to a node
   kill NODE         end a node at once, as in a crash
   stop NODE         shut a node down gracefully
   start NODE        start a node that is down, with its data
+                    (add `--set-aside ID` to skip a durable message that makes it fail)
   restart NODE      stop a node if it is running, and start it again
   help              show this list
   quit              stop all nodes and exit, as Ctrl-C does";
@@ -19,6 +20,8 @@ pub(super) enum Command {
     Kill(usize),
     Stop(usize),
     Start(usize),
+    /// A start that sets the messages with these comma-separated ids aside.
+    SetAside(usize, String),
     Restart(usize),
     Help,
     Quit,
@@ -30,17 +33,19 @@ impl Command {
         let (verb, rest) = line.trim().split_once(char::is_whitespace).unwrap_or((line.trim(), ""));
         let rest = rest.trim_start();
         let alone = |command| if rest.is_empty() { Ok(command) } else { Err(format!("`{verb}` takes no argument")) };
-        let node = || match names.iter().position(|name| *name == rest) {
-            Some(node) => Ok(node),
-            None => Err(unknown_node(verb, rest, names)),
-        };
+        let find =
+            |wanted| names.iter().position(|name| *name == wanted).ok_or_else(|| unknown_node(verb, wanted, names));
+        let node = || find(rest);
         match verb {
             "status" => alone(Self::Status),
             "help" => alone(Self::Help),
             "quit" | "exit" => alone(Self::Quit),
             "kill" => node().map(Self::Kill),
             "stop" => node().map(Self::Stop),
-            "start" => node().map(Self::Start),
+            "start" => match rest.split_once(" --set-aside ") {
+                Some((name, ids)) => Ok(Self::SetAside(find(name.trim())?, ids.trim().to_owned())),
+                None => node().map(Self::Start),
+            },
             "restart" => node().map(Self::Restart),
             "send" => Self::send(rest, names),
             _ => Err(format!("there is no command `{verb}`; type `help` for a list")),

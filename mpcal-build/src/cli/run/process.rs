@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::console::{Console, Stream};
 
@@ -16,6 +16,9 @@ const MAX_LINE: u64 = 16 << 20;
 /// The time to wait for the last output of a node. A descendant that has left the process group may keep the pipes open.
 const OUTPUT_LIMIT: Duration = Duration::from_secs(2);
 
+/// The line that a node prints whenever it accepts a request for its status. Programs of earlier releases never do.
+const STATUS_PROMPT: &str = "mpcal: status prompt";
+
 /// A started node. Dropping it kills the node.
 pub(super) struct Process {
     child: Child,
@@ -24,10 +27,13 @@ pub(super) struct Process {
     is_ready: Arc<AtomicBool>,
     /// A channel that disconnects when all output has been printed.
     printing: Receiver<()>,
+    /// `true` if the node has printed its prompt since the last request for its status.
+    has_prompted: Arc<AtomicBool>,
 }
 
 impl Process {
     pub(super) fn spawn(mut command: Command, console: &Console) -> io::Result<Self> {
+        command.env("MPCAL_STATUS_PROMPT", STATUS_PROMPT);
         let group = Group::create_for(&mut command)?;
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (Some(mut stdin), Some(stdout), Some(stderr)) =
@@ -36,7 +42,7 @@ impl Process {
             unreachable!("all three streams are piped");
         };
         let ((requests, queued), (printer, printing)) = (mpsc::channel::<String>(), mpsc::channel());
-        let process = Self { child, group, requests, is_ready: Arc::default(), printing };
+        let process = Self { child, group, requests, is_ready: Arc::default(), printing, has_prompted: Arc::default() };
         // A node that does not read its input must not block the supervisor.
         thread::Builder::new().spawn(move || queued.iter().try_for_each(|request| writeln!(stdin, "{request}")))?;
         process.forward(stdout, Stream::Stdout, console.clone(), printer.clone())?;
@@ -53,11 +59,15 @@ impl Process {
         printer: Sender<()>,
     ) -> io::Result<()> {
         let is_ready = self.is_ready.clone();
+        let has_prompted = self.has_prompted.clone();
         let print_lines = move || {
             let (mut pipe, mut bytes) = (BufReader::new(pipe), Vec::new());
             while pipe.by_ref().take(MAX_LINE).read_until(b'\n', &mut bytes).is_ok_and(|length| length > 0) {
                 let line = String::from_utf8_lossy(&bytes);
-                console.print(stream, line.trim_end_matches(['\n', '\r']));
+                match line.trim_end_matches(['\n', '\r']) {
+                    STATUS_PROMPT => has_prompted.store(true, Ordering::Release),
+                    line => console.print(stream, line),
+                }
                 // "Address already in use" must not count.
                 if stream == Stream::Stderr && line.split(|c: char| !c.is_alphanumeric()).any(|word| word == "ready") {
                     is_ready.store(true, Ordering::Relaxed);
@@ -83,15 +93,34 @@ impl Process {
         self.requests.send(line).is_ok()
     }
 
+    /// Makes the node print the status of its processes, and waits until it has. Does nothing if the node cannot.
+    pub(super) fn print_status(&mut self) {
+        if !cfg!(unix) || !self.has_prompted.swap(false, Ordering::AcqRel) {
+            return;
+        }
+        #[cfg(unix)]
+        self.signal(nix::sys::signal::Signal::SIGUSR1);
+
+        let start = Instant::now();
+        while !self.has_prompted.load(Ordering::Acquire) && start.elapsed() < OUTPUT_LIMIT {
+            thread::sleep(Duration::from_millis(2));
+        }
+    }
+
     /// Asks the node to shut down. Without Unix signals, this kills the node.
     pub(super) fn terminate(&mut self) {
         #[cfg(unix)]
-        if let (Ok(None), Ok(id)) = (self.child.try_wait(), i32::try_from(self.child.id())) {
-            // The id cannot have been reused, because the child has not been reaped.
-            let _ = nix::sys::signal::kill(nix::unistd::Pid::from_raw(id), nix::sys::signal::Signal::SIGTERM);
-        }
+        self.signal(nix::sys::signal::Signal::SIGTERM);
         #[cfg(not(unix))]
         self.kill();
+    }
+
+    #[cfg(unix)]
+    fn signal(&mut self, signal: nix::sys::signal::Signal) {
+        if let (Ok(None), Ok(id)) = (self.child.try_wait(), i32::try_from(self.child.id())) {
+            // The id cannot have been reused, because the child has not been reaped.
+            let _ = nix::sys::signal::kill(nix::unistd::Pid::from_raw(id), signal);
+        }
     }
 
     pub(super) fn kill(&mut self) {

@@ -207,7 +207,12 @@ impl Supervisor<'_> {
                 self.stop(node, false);
             }
             Command::Start(node) | Command::Restart(node) if self.process(node).is_err() => self.start(node),
-            Command::Start(node) => return Err(format!("{} is already running", self.names[node])),
+            Command::SetAside(node, ids) if self.process(node).is_err() => {
+                self.start_with(node, &["--set-aside", &ids])
+            }
+            Command::Start(node) | Command::SetAside(node, _) => {
+                return Err(format!("{} is already running", self.names[node]))
+            }
             Command::Restart(node) => self.stop(node, true),
         }
         Ok(())
@@ -222,7 +227,7 @@ impl Supervisor<'_> {
         }
     }
 
-    fn print_status(&self) {
+    fn print_status(&mut self) {
         let width = self.names.iter().map(|name| name.chars().count()).max().unwrap_or_default();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             let id = self.process(index).map(|process| format!("  pid {}", process.id())).unwrap_or_default();
@@ -233,10 +238,23 @@ impl Supervisor<'_> {
                 node.address
             ));
         }
+
+        for state in &mut self.states {
+            if let State::Up(process, _) = state {
+                process.print_status();
+            }
+        }
     }
 
     fn start(&mut self, node: usize) {
-        let (name, command) = (self.names[node], self.cluster.command(&self.cluster.nodes[node]));
+        self.start_with(node, &[]);
+    }
+
+    fn start_with(&mut self, node: usize, arguments: &[&str]) {
+        let name = self.names[node];
+        let mut command = self.cluster.command(&self.cluster.nodes[node]);
+        command.args(arguments);
+
         let program = command.get_program().to_string_lossy().into_owned();
         match Process::spawn(command, &self.console.of_node(name, node)) {
             Ok(process) => self.states[node] = State::Up(process, Phase::Starting { since: Instant::now() }),

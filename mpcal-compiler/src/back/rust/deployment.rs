@@ -9,6 +9,7 @@
 
 mod api;
 mod initial;
+mod links;
 pub(super) mod summary;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -427,10 +428,7 @@ impl Emitter<'_> {
         };
         match (standard, instance.client()) {
             (Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink, _)
-            | (Standard::LossyLink | Standard::ReorderingLink, _) => {
-                let (types, delivery) = (self.link_of(slot, all).0, slot.delivery());
-                quote!(link::<#types>(#delivery))
-            }
+            | (Standard::LossyLink | Standard::ReorderingLink, _) => self.link(instance, slot, all),
             (Standard::Broadcast | Standard::LossyBroadcast, _) => {
                 let (types, delivery) = self.link_of(slot, all);
                 quote!(broadcast::<#types>(#delivery))

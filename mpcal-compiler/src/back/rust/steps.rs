@@ -281,11 +281,20 @@ impl Emitter<'_> {
             }
             Step::Await(e) => {
                 let condition = self.condition(e, scope);
+                let text = self.source.slice(e.span).split_whitespace().collect::<Vec<_>>().join(" ");
+                let location = self.location(e.span);
+
+                // A status report names the parameter whose mapping macro blocks, and not the macro's guard.
+                let wait = |condition: &dyn ToTokens| match scope.mapped {
+                    Some(_) => quote!(section.wait_for(#condition)?;),
+                    None => quote!(section.guard(#condition, #text, #location)?;),
+                };
                 if condition.to_token_stream().to_string().len() > MAX_INLINE_CONDITION {
                     let name = self.fresh_name(&ident("condition"), scope);
-                    quote!(let #name = #condition; section.wait_for(#name)?;)
+                    let wait = wait(&name);
+                    quote!(let #name = #condition; #wait)
                 } else {
-                    quote!(section.wait_for(#condition)?;)
+                    wait(&condition)
                 }
             }
             Step::Assert(e) => {

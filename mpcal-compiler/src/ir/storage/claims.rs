@@ -3,7 +3,7 @@
 //! Two processes share a node if their claims overlap and one of them changes that part.
 
 use super::{Backing, ParameterStorage, ProcessStorage};
-use crate::ir::resolved::{Expr, ExprKind, VariableId};
+use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId};
 
 /// A process's use of a plain variable, or of the inboxes of a link.
 pub(crate) struct Claim<'s, 'm> {
@@ -18,6 +18,8 @@ pub(crate) enum Part<'s, 'm> {
     Whole,
     /// The entries at these lists of fixed indices.
     Entries(Vec<&'s [&'m Expr]>),
+    /// Every inbox of a link.
+    AllInboxes,
     /// The inboxes whose first index is the process's id, or a tuple that starts with it.
     OwnInboxes {
         index_count: usize,
@@ -38,7 +40,9 @@ impl<'m> ProcessStorage<'m> {
             let mut users = Self::parameters_over(all, global);
             let entries = parameter.keys(&self.fixed).map(Part::Entries);
 
-            if parameter.delivery().is_some() {
+            if parameter.computed_inbox(&self.fixed).is_some() && self.other_reader(all, global).is_none() {
+                claims.push(Claim { global, part: Part::AllInboxes, is_written: true });
+            } else if parameter.delivery().is_some() {
                 let mut indices = users.flat_map(|user| &user.accesses).filter_map(|access| access.indices.first());
                 let has_tuple_keys = indices.any(|index| matches!(index.kind, ExprKind::Tuple(_)));
                 let reads = |other: &ParameterStorage<'_>| other.global == Some(global) && other.is_read();
@@ -51,6 +55,13 @@ impl<'m> ProcessStorage<'m> {
             }
         }
         claims
+    }
+
+    /// Returns a declaration among `all` with another process that reads `global`, which this process reads.
+    pub(crate) fn other_reader<'a>(&self, all: &'a [Self], global: VariableId) -> Option<&'a Self> {
+        let is_set = matches!(self.process.selves, Initial::Element(_));
+        let mut others = all.iter().filter(|other| is_set || !std::ptr::eq(other.process, self.process));
+        others.find(|other| other.parameters.iter().any(|link| link.global == Some(global) && link.is_read()))
     }
 
     /// Returns the parameters to which any of the processes `all` passes `global`.

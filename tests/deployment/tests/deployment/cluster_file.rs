@@ -220,6 +220,9 @@ mod program {
         let (mut server, mut client) = (Program::node(&file, "server").await?, Program::node(&file, "client").await?);
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
+        server.signal("-USR1").await?;
+        line_with(&mut server.log, "is blocked at").await?;
+
         server.child.kill().await?;
         write(free_address()?)?;
         let mut server = Program::node(&file, "server").await?;

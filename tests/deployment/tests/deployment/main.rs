@@ -5,6 +5,7 @@ mod constants;
 mod diff;
 mod frames;
 mod language;
+mod links;
 mod macro_arguments;
 mod network;
 mod opaque;

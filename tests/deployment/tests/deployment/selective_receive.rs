@@ -91,6 +91,22 @@ async fn only_standard_links_fall_back_to_other_senders() {
     assert!(!step(&fifo, 0, &[], &[21]).await);
 }
 
+#[tokio::test]
+async fn a_branch_that_is_always_enabled_starves_no_sender() {
+    let link = ReliableMailboxes::new(Mailboxes::local([0], &MailboxConfig::default())).unwrap();
+    assert!(step(&link, 1, &[11], &[]).await && step(&link, 2, &[21, 22], &[]).await);
+
+    let mut inbox = link.clone();
+    let mut driver = Driver::new(repeat(0, move |section| match section.either(2) {
+        0 => inbox.read(section, &0).and_then(|message| section.wait_for(message == 21)),
+        _ => Ok(()),
+    }));
+    for _ in 0..32 {
+        driver.step().await.unwrap();
+    }
+    assert!(step(&link, 0, &[], &[22, 11]).await);
+}
+
 const SENDERS: i64 = 3;
 const MESSAGES: i64 = 60;
 

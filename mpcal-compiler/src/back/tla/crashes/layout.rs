@@ -88,6 +88,11 @@ impl CrashPrinter<'_> {
                 }
                 format!("{{{}}}", list(parts))
             }
+            Part::AllInboxes => {
+                let link = self.initial_value(claim.global).unwrap_or(variable);
+                let inboxes = self.entries(&link, 1);
+                inboxes.union(format!("{{{}}}", inboxes.key(&name)))
+            }
             Part::OwnInboxes { index_count, has_tuple_keys, is_only_reader } => {
                 let link = self.initial_value(claim.global).unwrap_or(variable);
                 let inboxes = self.entries(&link, *index_count);

@@ -1,0 +1,67 @@
+//! Code generation for the default resource of a standard link: its inboxes and its capacity.
+//!
+//! A node evaluates either only if it has the necessary constants anyway, so that no checker-only constant becomes an
+//! argument of `Constants::for_production`.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+
+use super::{Instance, Slot};
+use crate::back::rust::{production, Emitter};
+use crate::ir::normal::Step;
+use crate::ir::resolved::{Expr, ExprKind, Initial, Standard};
+use crate::ir::types::Type;
+
+impl Emitter<'_> {
+    /// Generates the method calls that bind a link.
+    pub(super) fn link(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
+        let inboxes = self.inboxes(instance, slot);
+        let storage = &instance.storage;
+        let computed = storage.parameter(slot.parameter).and_then(|link| link.computed_inbox(&storage.fixed));
+        let anywhere = computed.map(|_| quote!(anywhere().));
+
+        let types = self.link_of(slot, all).0;
+        let delivery = slot.delivery();
+        match self.capacity(slot).map(|capacity| self.owned(capacity, &Type::Int, &instance.scope)) {
+            Some(capacity) => quote!(#inboxes #anywhere bounded_link::<#types>(|| Ok(#capacity))),
+            None => quote!(#inboxes #anywhere link::<#types>(#delivery)),
+        }
+    }
+
+    /// Generates the call that passes the link's initial value, whose indices are those of all inboxes.
+    fn inboxes(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
+        let global = slot.global?;
+        let Initial::Value(initial) = &self.model.variable(global).initial else { return None };
+        if !self.is_known_at_start(initial) {
+            return None;
+        }
+
+        let t = &self.types.variables[global.index()];
+        let rust_type = self.rust_type(t);
+        let value = self.owned(initial, t, &instance.scope);
+        Some(quote!(inboxes::<#rust_type>(|| Ok(#value)).))
+    }
+
+    /// Returns the argument of a `BoundedLink`, if a node can evaluate it.
+    fn capacity<'m>(&self, slot: &Slot<'m>) -> Option<&'m Expr> {
+        // The expansion of a macro starts by binding its argument.
+        let (Standard::BoundedLink, Step::Let { value, .. }) = (slot.standard?, slot.usage.write.first()?) else {
+            return None;
+        };
+        self.is_known_at_start(value).then_some(value)
+    }
+
+    /// Returns `true` if `e` mentions neither a variable nor a checker-only constant.
+    fn is_known_at_start(&self, e: &Expr) -> bool {
+        let available = self.production_fields();
+        let mut is_known = true;
+        production::walk(self.model, vec![e], &mut |e, pending| {
+            if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
+                is_known &= available.iter().any(|field| field.id == id);
+            }
+            is_known &= !matches!(e.kind, ExprKind::Variable(_));
+            e.each_child(&mut |child| pending.push(child));
+        });
+        is_known
+    }
+}

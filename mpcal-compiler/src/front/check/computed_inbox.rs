@@ -1,0 +1,36 @@
+//! The lint `computed-inbox`: a process reads a link at a computed index, and the inbox may be on another node.
+//!
+//! The only reader of a link has all its inboxes, so it may compute any index.
+
+use std::collections::HashSet;
+
+use crate::base::diagnostic::{Diagnostic, Diagnostics};
+use crate::ir::normal::Normal;
+use crate::ir::resolved::Model;
+use crate::ir::storage::{Delivery, ProcessStorage};
+
+pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
+    if model.mapping_macros.iter().all(|mapping| mapping.standard.and_then(Delivery::of).is_none()) {
+        return;
+    }
+
+    let all = ProcessStorage::of_instances(model, normal);
+    let mut reported = HashSet::new();
+    for reader in &all {
+        for link in &reader.parameters {
+            let Some((index, global)) = link.computed_inbox(&reader.fixed).zip(link.global) else { continue };
+            let Some(rival) = reader.other_reader(&all, global) else { continue };
+            if !reported.insert(index.span) {
+                continue;
+            }
+
+            let message = format!("this inbox of `{}` may be on another node", model.variable(global).name);
+            out.push(
+                Diagnostic::warning("computed-inbox", index.span, message)
+                    .because("a node must know its inboxes when it starts, but the process computes an index later")
+                    .and(rival.process.span, "another process of this declaration also reads the link")
+                    .help("start the index with `self`, as in `<<self, shard>>`, or give the reader its own link"),
+            );
+        }
+    }
+}
