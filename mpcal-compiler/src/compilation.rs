@@ -311,6 +311,7 @@ impl Compilation {
             let normal = crate::middle::normalize::normalize(&mut model, out);
             self.check_crashes(&model, &normal, out);
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
+            crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
             crate::middle::environment::warn_answers_in_one_step(&self.sources, &model, &normal, out);
             Some(Trees { model, normal })

@@ -24,6 +24,7 @@ pub(crate) mod observed;
 pub(crate) mod opaque;
 pub(crate) mod origins;
 pub(crate) mod regions;
+pub(crate) mod requests;
 pub(crate) mod resolved;
 pub(crate) mod scenario;
 pub(crate) mod storage;

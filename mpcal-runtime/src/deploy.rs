@@ -448,7 +448,7 @@ impl<M: Wiring> Deployment<M> {
         if let Some(open) = &cluster.step_logs {
             node.record(&open(name)?);
         }
-        let _monitor = Monitor::serve(channels.listener(HEARTBEATS), cluster.settings.failure_detector);
+        let monitor = Monitor::serve(channels.listener(HEARTBEATS), cluster.settings.failure_detector);
         let core = Arc::new(NodeCore {
             cluster: cluster.erased(),
             index,
@@ -460,7 +460,7 @@ impl<M: Wiring> Deployment<M> {
             outer: None,
             resources: NodeResources::new(channels).into(),
         });
-        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), _monitor, is_interrupted: false };
+        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), monitor, is_interrupted: false };
         let mut launches = Launches::default();
         self.wire(&core, &mut launches, console)?;
         // No archetype takes a step before every resource of the node is open.

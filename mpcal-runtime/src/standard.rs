@@ -25,20 +25,26 @@
 //! stay within the checked budget.
 
 mod call;
+mod checked;
 mod client;
 mod crash;
 mod lease;
 mod link;
 mod own;
 mod timer;
+mod timer_table;
 
+pub(crate) use self::call::CallTable;
 pub use self::call::{CallConfig, Caller, Service};
+pub(crate) use self::checked::RequestFilter;
+pub use self::checked::{CheckedClient, CheckedSender, RequestError};
 pub use self::client::{ClientHandle, ReplyQueue, RequestQueue};
 pub use self::crash::NoCrash;
 pub use self::lease::{GrantorTimer, HolderTimer, LeaseConfig};
 pub use self::link::{DurableMailboxes, LossyMailboxes, ReliableMailboxes};
 pub use self::own::Own;
 pub use self::timer::Countdown;
+pub(crate) use self::timer_table::TimerTable;
 use crate::resource::{self, Each, Family, Input, Output};
 use crate::txn::mapping::MappingMacro;
 use crate::value::Data;

@@ -17,6 +17,7 @@ mod no_self;
 mod old_value;
 mod procedure_set;
 mod ref_mismatch;
+mod requests;
 mod seam;
 mod standard_mapping;
 mod unchecked_crash;
@@ -26,6 +27,7 @@ pub(crate) use computed_inbox::warn_computed_inboxes;
 pub(crate) use impossible_label::warn_impossible_labels;
 pub(crate) use link_across_crash::warn_repeated_messages;
 pub(crate) use old_value::warn_old_values;
+pub(crate) use requests::check_requests;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;
 
 use crate::base::diagnostic::Diagnostics;

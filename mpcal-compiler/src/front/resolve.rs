@@ -4,6 +4,7 @@
 //! as `ref` parameters. Unless an error is reported, every name is defined and every operator, procedure and archetype
 //! receives the right number of arguments. A module's definitions are resolved lazily, on first use.
 
+mod accepted;
 mod expr;
 mod globals;
 mod let_instance;

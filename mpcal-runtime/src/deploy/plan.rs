@@ -32,6 +32,8 @@ pub(super) struct Plan {
     pub(super) members: BTreeMap<&'static str, BTreeSet<usize>>,
     /// The standard links, by their variables.
     pub(super) links: BTreeMap<&'static str, LinkPlan>,
+    /// The ids that each standard failure detector watches, by its process and its variable.
+    pub(super) detectors: BTreeMap<(usize, String), Vec<Value>>,
     /// For each name under which a resource can be configured, the settings that have an effect.
     pub(super) resources: BTreeMap<&'static str, BTreeSet<&'static str>>,
     /// The descriptions of the bindings that the program must supply and does not.

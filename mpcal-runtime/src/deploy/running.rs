@@ -1,6 +1,7 @@
 //! Started nodes and clusters: waiting for them, changing their peers, and shutting them down.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::future::{pending, ready, Future};
 use std::ops::Deref;
 use std::pin::pin;
@@ -30,7 +31,7 @@ pub(super) struct Tasks {
     pub(super) core: Arc<NodeCore>,
     pub(super) node: Node,
     pub(super) services: JoinSet<Result<()>>,
-    pub(super) _monitor: Monitor,
+    pub(super) monitor: Monitor,
     /// `true` if a signal has stopped the archetypes.
     pub(super) is_interrupted: bool,
 }
@@ -100,6 +101,28 @@ impl Tasks {
         ended
     }
 
+    /// Tells the failure detectors of other nodes that this node's processes have finished, and have not crashed.
+    fn announce_finish(&self) -> impl Future<Output = ()> + use<> {
+        let core = self.core.clone();
+
+        // A node's detector for a variable has one connection for each process that it watches.
+        let mut watchers = BTreeSet::new();
+        for ((reader, variable), ids) in &core.plan.detectors {
+            let Some(node) = core.placement[*reader] else { continue };
+            let local = (0..core.plan.processes.len()).filter(|process| core.is_local(*process));
+            let watched = local.filter(|process| ids.contains(&core.plan.processes[*process].id));
+            watchers.extend(watched.map(|process| (node, variable, process)));
+        }
+
+        let announced = self.monitor.finish(watchers.len(), core.cluster.settings.failure_detector.interval);
+        async move {
+            if !core.plan.detectors.is_empty() {
+                let announced = host::timeout(core.cluster.settings.peer_wait, announced);
+                select(pin!(core.stop.stopped()), pin!(announced)).await;
+            }
+        }
+    }
+
     /// Waits until every receiver of a queued message has been connected, because it may not have started yet. It may
     /// also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
     fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
@@ -158,7 +181,7 @@ impl Tasks {
         if outcome.is_ok() {
             let has_terminated = !self.core.stop.is_stopped();
             if !self.is_interrupted {
-                select(pin!(self.wait_for_absent_peers()), signal).await;
+                select(pin!(join(self.wait_for_absent_peers(), self.announce_finish())), signal).await;
             }
             self.drain().await;
             outcome = self.check_delivered(has_terminated).and(outcome);
@@ -418,6 +441,8 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     ) -> Result<Counters> {
         let handles: Vec<_> = self.nodes.iter().map(RunningNode::handle).collect();
         let mut awaited: Vec<_> = handles.iter().filter(|node| is_awaited(node)).collect();
+        let finishing = self.nodes.iter().filter(|node| is_awaited(node));
+        let announcements = join_all(finishing.map(|node| node.tasks.announce_finish()));
         let mut signal = pin!(signal);
         let (outcome, is_interrupted) = {
             let mut joined = pin!(self.join_nodes(is_awaited));
@@ -436,7 +461,7 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
 
         if outcome.is_ok() && !is_interrupted && self.has_remote_peers {
             let waits = join_all(self.nodes.iter().map(|node| node.tasks.wait_for_absent_peers()));
-            select(pin!(waits), signal).await;
+            select(pin!(join(waits, announcements)), signal).await;
         }
         let closed = self.close(outcome.is_ok(), &terminated).await;
         outcome.and_then(|counters| closed.map(|()| counters))

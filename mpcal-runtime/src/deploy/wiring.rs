@@ -5,10 +5,12 @@
 //! needs. When a node *starts*, the same code opens the resources of that node's processes and skips the others.
 
 mod adapters;
+mod clients;
 mod initial;
 mod links;
 mod locals;
 mod standard;
+mod timers;
 mod variables;
 
 use std::any::Any;
@@ -17,11 +19,13 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use self::adapters::Unopened;
+pub(super) use self::clients::Console;
+#[cfg(feature = "deploy")]
+pub(super) use self::clients::Port;
+pub use self::clients::RequestParameter;
 pub use self::initial::initial_value;
 pub use self::locals::DurableLocals;
-#[cfg(feature = "deploy")]
-pub(super) use self::standard::Port;
-pub(super) use self::standard::{service_factory, Console, ServiceFactory};
+pub(super) use self::standard::{service_factory, ServiceFactory};
 pub use self::variables::Variable;
 use super::aliasing::{Alias, Provider};
 use super::cluster::ResourceSettings;
@@ -39,8 +43,8 @@ use crate::exec::stepper::Stepper;
 use crate::host::Boxed;
 use crate::resource::Shared;
 pub use crate::resource::{Delivery, InputSender, OutputReceiver};
-pub use crate::standard::ClientHandle;
 use crate::standard::Own;
+pub use crate::standard::{CheckedClient, CheckedSender, ClientHandle};
 pub use crate::txn::binding::erased::Erased;
 use crate::txn::mapping::MappingMacro;
 pub use crate::value::opaque::renaming::SetDescription;

@@ -8,10 +8,12 @@ use std::future::Future;
 use std::io;
 use std::marker::PhantomData;
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::base::error::{panic_text, Abort, Error, StepResult};
@@ -30,7 +32,8 @@ pub struct CallConfig {
     /// The time after which a call's future is dropped and the model reads the status `"timeout"`. It counts from the
     /// moment at which the closure is called. Default: 10 s.
     pub timeout: Duration,
-    /// The maximum number of calls that run at once. A step that would start another call waits. Default: 64.
+    /// The maximum number of calls that run at once. A generated node queues further calls. With a hand-bound
+    /// [`Caller`], a step that would start another call waits. Default: 64.
     pub concurrency: u32,
 }
 
@@ -83,8 +86,7 @@ pub struct Service<A>(Arc<ServiceState<A>>);
 struct ServiceState<A> {
     run: Box<dyn Fn(A) -> BoxFuture<'static, Result<Value, String>> + Send + Sync>,
     config: CallConfig,
-    /// The number of calls that are committed and have not ended. It holds back writes, and exceeds the concurrency
-    /// limit only if one step starts several calls.
+    /// The number of calls that are committed and have not ended. It includes those that wait for a permit.
     unfinished: Shared<i64>,
     permits: Semaphore,
 }
@@ -110,8 +112,12 @@ impl<A: Data> Service<A> {
     /// Returns the resource for one process. `I` is the parameter's index type, and `O` is the type that it reads.
     #[must_use]
     pub fn caller<I: Data, O: Data>(&self) -> Caller<I, A, O> {
-        let cell = CallCell { header: CellHeader::new(), service: self.0.clone(), calls: Shared::new(Function::new()) };
-        Caller { cell: Arc::new(cell), last_number: 0, awaited: None, outcome: PhantomData }
+        Caller { service: self.0.clone(), table: CallTable::new(), is_queueing: false, outcome: PhantomData }
+    }
+
+    /// Returns a resource that keeps its calls in `table`, and queues those beyond the concurrency limit.
+    pub(crate) fn queueing_caller<I: Data, O: Data>(&self, table: Arc<CallTable<I>>) -> Caller<I, A, O> {
+        Caller { service: self.0.clone(), table, is_queueing: true, outcome: PhantomData }
     }
 
     /// Returns the resource for a process whose state survives a crash, and which may therefore wait for a call that
@@ -120,7 +126,9 @@ impl<A: Data> Service<A> {
     /// # Errors
     /// Fails if the log holds other data under `name`.
     pub fn durable_caller<I: Data, O: Data>(&self, wal: &Wal, name: &str) -> io::Result<Caller<I, A, O>> {
-        Ok(Caller { awaited: Some(Durable::new(wal, name, Set::new())?), ..self.caller() })
+        let caller = self.caller();
+        caller.table.log_in(wal, name)?;
+        Ok(caller)
     }
 
     /// Waits until every call that was committed so far has ended, and no other call runs.
@@ -166,36 +174,46 @@ const RUNNING: Value = Value::Bool(false);
 /// The process has at most one call at each index. A write discards the result of the previous call at that index,
 /// but does not cancel that call.
 pub struct Caller<I: Data, A, O> {
-    cell: Arc<CallCell<I, A>>,
-    /// The number of the last staged call. It tells a call from an earlier one at the same index.
-    last_number: i64,
-    /// The indices whose results have not been read, if they must survive a crash.
-    awaited: Option<Durable<Set<I>>>,
+    service: Arc<ServiceState<A>>,
+    table: Arc<CallTable<I>>,
+    /// `true` if a write waits for the concurrency limit only when it replaces an unfinished call.
+    is_queueing: bool,
     outcome: PhantomData<fn() -> O>,
 }
 
-/// The cell whose commit starts the staged calls.
-struct CallCell<I: Data, A> {
+/// The calls that one process has on one variable. Its commit starts the staged calls.
+pub(crate) struct CallTable<I: Data> {
     header: Arc<CellHeader>,
-    service: Arc<ServiceState<A>>,
     /// For each index with an unread call, the call's number and its result or [`RUNNING`].
     calls: Shared<Function<I, (i64, Value)>>,
+    /// The number of the next call. It tells a call from an earlier one at the same index.
+    next_number: AtomicI64,
+    /// The indices whose results have not been read, if they must survive a crash. The log has a set for each
+    /// parameter, and the table uses their union.
+    awaited: Mutex<Vec<Durable<Set<I>>>>,
 }
 
-struct CallStaging<I, A> {
-    /// The index, number and argument of each call.
-    calls: Vec<(I, i64, A)>,
+struct StagedCall<I> {
+    index: I,
+    number: i64,
+    result: BoxFuture<'static, Value>,
+    /// The service's count of unfinished calls.
+    unfinished: Shared<i64>,
+}
+
+pub(crate) struct CallStaging<I> {
+    calls: Vec<StagedCall<I>>,
     barrier: FlushBarrier,
 }
 
-impl<I, A> Default for CallStaging<I, A> {
+impl<I> Default for CallStaging<I> {
     fn default() -> Self {
         Self { calls: Vec::new(), barrier: FlushBarrier::default() }
     }
 }
 
-impl<I: Data, A: Data> Cell for CallCell<I, A> {
-    type Staged = CallStaging<I, A>;
+impl<I: Data> Cell for CallTable<I> {
+    type Staged = CallStaging<I>;
 
     fn core(&self) -> &Arc<CellHeader> {
         &self.header
@@ -208,35 +226,56 @@ impl<I: Data, A: Data> Cell for CallCell<I, A> {
     fn commit(&self, _: &mut Self::Staged) {}
 
     fn committed(&self, staged: &mut Self::Staged) {
-        for (index, number, argument) in staged.calls.drain(..) {
-            let (service, calls, barrier) = (self.service.clone(), self.calls.clone(), staged.barrier.clone());
+        for StagedCall { index, number, result, unfinished } in staged.calls.drain(..) {
+            let calls = self.calls.clone();
+            let barrier = staged.barrier.clone();
             host::spawn(async move {
                 barrier.flushed().await;
-                let result = service.call(argument).await;
+                let result = result.await;
                 calls.update(move |calls| {
                     calls.get(&index).filter(|(latest, _)| *latest == number)?;
                     let mut calls = calls.clone();
                     calls.insert(index.clone(), (number, result.clone()));
                     Some(calls)
                 });
-                service.unfinished.update(|count| Some(count - 1));
+                unfinished.update(|count| Some(count - 1));
             });
         }
     }
 }
 
-impl<I: Data, A: Data, O: Data> Caller<I, A, O> {
+impl<I: Data> CallTable<I> {
+    pub(crate) fn new() -> Arc<Self> {
+        Arc::new(Self {
+            header: CellHeader::new(),
+            calls: Shared::new(Function::new()),
+            next_number: AtomicI64::new(0),
+            awaited: Mutex::default(),
+        })
+    }
+
+    /// Records the awaited calls in `wal` under `name`, and recovers those that are stored there.
+    pub(crate) fn log_in(&self, wal: &Wal, name: &str) -> io::Result<()> {
+        self.awaited.lock().push(Durable::new(wal, name, Set::new())?);
+        Ok(())
+    }
+
     /// Records durably whether a result is awaited at `index`. Returns `true` if one was awaited before.
-    fn set_awaited(&mut self, section: &mut Section, index: &I, is_awaited: bool) -> StepResult<bool> {
-        let Some(awaited) = &mut self.awaited else { return Ok(false) };
-        let mut indices = awaited.read(section, &())?;
-        let was_awaited = indices.contains(index);
-        match (was_awaited, is_awaited) {
-            (false, true) => indices.insert(index.clone()),
-            (true, false) => indices.remove(index),
-            (false, false) | (true, true) => return Ok(was_awaited),
+    fn set_awaited(&self, section: &mut Section, index: &I, is_awaited: bool) -> StepResult<bool> {
+        let mut was_awaited = false;
+        for awaited in self.awaited.lock().iter_mut() {
+            let mut indices = awaited.read(section, &())?;
+            let is_stored = indices.contains(index);
+            was_awaited |= is_stored;
+
+            match (is_stored, is_awaited) {
+                (false, true) => indices.insert(index.clone()),
+                (true, false) => indices.remove(index),
+                (false, false) | (true, true) => continue,
+            }
+            awaited.write(section, &(), indices)?;
         }
-        awaited.write(section, &(), indices).map(|()| was_awaited)
+        Ok(was_awaited)
     }
 }
 
@@ -246,19 +285,19 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
     type Write = A;
 
     fn read(&mut self, section: &mut Section, index: &I) -> StepResult<O> {
-        if section.staged(&self.cell).is_some_and(|staged| staged.calls.iter().any(|(at, ..)| at == index)) {
+        if section.staged(&self.table).is_some_and(|staged| staged.calls.iter().any(|call| call.index == *index)) {
             let message = "cannot read the result of a call in the step that starts it: put a label before the read";
             return Err(Error::Resource(message.to_owned()).into());
         }
-        let result = match self.cell.calls.get(section).get(index).map(|(_, result)| result.clone()) {
+        let result = match self.table.calls.get(section).get(index).map(|(_, result)| result.clone()) {
             Some(result) if result == RUNNING => return Err(Abort::Retry),
             Some(result) => {
-                self.cell.calls.get_mut(section).remove(index);
-                self.set_awaited(section, index, false)?;
+                self.table.calls.get_mut(section).remove(index);
+                self.table.set_awaited(section, index, false)?;
                 result
             }
             // The log has a call that this run did not start, so a crash has ended it.
-            None if self.set_awaited(section, index, false)? => Value::record([status("failed")]),
+            None if self.table.set_awaited(section, index, false)? => Value::record([status("failed")]),
             None => return Err(Abort::Retry),
         };
         O::from_value(&result).map_err(|error| {
@@ -271,16 +310,26 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
     }
 
     fn write(&mut self, section: &mut Section, index: &I, argument: A) -> StepResult<()> {
-        let ServiceState { unfinished, config, .. } = &*self.cell.service;
+        let ServiceState { unfinished, config, .. } = &*self.service;
+
+        // The model's state bounds the calls that a process awaits, but nothing bounds those that it abandons.
+        let abandons = self.table.calls.get(section).get(index).is_some_and(|(_, result)| *result == RUNNING);
+        let is_limited = abandons || !self.is_queueing;
         // Only a step's first call waits for room. A step with more calls than the limit could otherwise never commit.
-        if unfinished.change(section).is_none() && *unfinished.get(section) >= i64::from(config.concurrency) {
+        let is_first = unfinished.change(section).is_none();
+        if is_limited && is_first && *unfinished.get(section) >= i64::from(config.concurrency) {
             return Err(Abort::Retry);
         }
         *unfinished.get_mut(section) += 1;
-        self.last_number += 1;
-        self.cell.calls.get_mut(section).insert(index.clone(), (self.last_number, RUNNING));
-        section.stage(&self.cell).calls.push((index.clone(), self.last_number, argument));
-        self.set_awaited(section, index, true).map(drop)
+
+        let number = self.table.next_number.fetch_add(1, Ordering::Relaxed);
+        let service = self.service.clone();
+        let result = async move { service.call(argument).await }.boxed();
+        let call = StagedCall { index: index.clone(), number, result, unfinished: unfinished.clone() };
+
+        self.table.calls.get_mut(section).insert(index.clone(), (number, RUNNING));
+        section.stage(&self.table).calls.push(call);
+        self.table.set_awaited(section, index, true).map(drop)
     }
 
     fn class(&self) -> Durability {

@@ -4,6 +4,8 @@
 //! Each request travels with a correlation key. A process remembers the key of the request that it read last, and its
 //! replies travel with that key. A field `requestId` takes precedence.
 
+mod pairing;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
@@ -11,18 +13,16 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use self::pairing::{Pairing, NO_KEY};
 use crate::base::error::{Error, StepResult};
 use crate::host;
-use crate::resource::{input, output, AnswerError, Client, Input, InputSender, Output, Shared};
+use crate::resource::{input, AnswerError, Backlog, Client, Durable, Input, InputSender};
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
 use crate::value::{Data, Schema, Str, Value};
 
 /// The record field that pairs a reply with its request.
 const ID_FIELD: &str = "requestId";
-
-/// The correlation key of a reply that answers no request.
-const NO_KEY: Value = Value::Bool(false);
 
 /// A handle that sends requests to archetypes and waits for their replies. Clones share the same queues.
 ///
@@ -31,7 +31,8 @@ const NO_KEY: Value = Value::Bool(false);
 ///
 /// * A reply with a field `requestId` answers the request with the same `requestId`. A model that works on several
 ///   requests at once must copy that field. If a request's `requestId` is 0, the handle replaces it with a new number.
-/// * Any other reply answers the request that the replying process read last.
+/// * Any other reply answers the request that the replying process read last. In a generated node, a process whose
+///   requests can overlap is treated more strictly: a reply that could answer several calls is logged and dropped.
 ///
 /// A reply is delivered once its step is durable. It is dropped if no call waits for it.
 ///
@@ -72,37 +73,37 @@ struct HandleState<Request: Data, Reply: Data> {
     client: Client<Value, (Value, Request), (Value, Reply)>,
     sender: InputSender<(Value, Request)>,
     requests: Input<(Value, Request)>,
-    replies: Output<(Value, Reply)>,
+    replies: Backlog<(Value, Reply)>,
     /// `true` if the type of the requests allows the field `requestId`.
     may_have_id: bool,
     next_key: AtomicI64,
-    /// For each process, the key of the request that it read last.
-    last_keys: Mutex<BTreeMap<Value, Shared<Value>>>,
+    /// The pairing state of each process.
+    pairings: Mutex<BTreeMap<Value, Pairing>>,
 }
 
 /// The part of a handle that its resources use, without the type of the other direction.
-trait LastKeys: Send + Sync {
-    fn of(&self, process: &Value) -> Shared<Value>;
+trait Pairings: Send + Sync {
+    fn of(&self, process: &Value) -> Pairing;
 }
 
-impl<Request: Data, Reply: Data> LastKeys for HandleState<Request, Reply> {
-    fn of(&self, process: &Value) -> Shared<Value> {
-        self.last_keys.lock().entry(process.clone()).or_insert_with(|| Shared::new(NO_KEY)).clone()
+impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
+    fn of(&self, process: &Value) -> Pairing {
+        self.pairings.lock().entry(process.clone()).or_insert_with(Pairing::sequential).clone()
     }
 }
 
-/// A resource's access to the key of the request that its process read last. It also keeps the handle's task running,
+/// A resource's access to the pairing state of its process. It also keeps the handle's task running,
 /// which empties the queue of replies.
-struct LastKey {
-    handle: Arc<dyn LastKeys>,
-    cached: Option<(Value, Shared<Value>)>,
+struct PairingCache {
+    handle: Arc<dyn Pairings>,
+    cached: Option<(Value, Pairing)>,
 }
 
-impl LastKey {
-    fn of(&mut self, section: &Section) -> &Shared<Value> {
+impl PairingCache {
+    fn of(&mut self, section: &Section) -> &mut Pairing {
         let process = section.process();
         self.cached.take_if(|(known, _)| known != process);
-        &self.cached.get_or_insert_with(|| (process.clone(), self.handle.of(process))).1
+        &mut self.cached.get_or_insert_with(|| (process.clone(), self.handle.of(process))).1
     }
 }
 
@@ -113,7 +114,9 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn new(capacity: usize) -> Self {
-        let ((sender, requests), (replies, receiver)) = (input(capacity), output(capacity));
+        let (sender, requests) = input(capacity);
+        let (replies, receiver) = Backlog::open("the replies of a client".to_owned(), capacity);
+
         let reply_may_have_id = may_have_id::<Reply>();
         let client = Client::new(sender.clone(), receiver, move |(key, reply): &(Value, Reply)| {
             let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
@@ -128,20 +131,20 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
             replies,
             may_have_id: may_have_id::<Request>(),
             next_key: AtomicI64::new(first_key),
-            last_keys: Mutex::default(),
+            pairings: Mutex::default(),
         }))
     }
 
     /// Returns a resource for a parameter that is mapped via `Requests`.
     #[must_use]
     pub fn requests(&self) -> RequestQueue<Request> {
-        RequestQueue { queue: self.0.requests.clone(), last_key: self.last_key() }
+        RequestQueue { queue: self.0.requests.clone(), pairing: self.pairing() }
     }
 
     /// Returns a resource for a parameter that is mapped via `Replies`.
     #[must_use]
     pub fn replies(&self) -> ReplyQueue<Reply> {
-        ReplyQueue { queue: self.0.replies.clone(), last_key: self.last_key() }
+        ReplyQueue { queue: self.0.replies.clone(), pairing: self.pairing() }
     }
 
     /// Submits `request`, and waits at most `limit` for its reply.
@@ -162,15 +165,22 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// # Cancel safety
     /// This method is cancel safe. If the future is dropped, the request was not submitted.
     pub async fn send(&self, request: Request) {
-        self.0.sender.send(self.with_key(request)).await;
+        let (_, request) = self.with_key(request);
+        self.0.sender.send((NO_KEY, request)).await;
     }
 
-    fn last_key(&self) -> LastKey {
-        LastKey { handle: self.0.clone(), cached: None }
+    /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
+    /// number of its unanswered calls, if it still answers them after a crash.
+    pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
+        self.0.pairings.lock().insert(process, Pairing::overlapping(open_count));
+    }
+
+    fn pairing(&self) -> PairingCache {
+        PairingCache { handle: self.0.clone(), cached: None }
     }
 
     /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
-    fn with_key(&self, request: Request) -> (Value, Request) {
+    pub(super) fn with_key(&self, request: Request) -> (Value, Request) {
         let key = Value::Int(self.0.next_key.fetch_add(1, Ordering::Relaxed));
         let Some(Value::Function(mut fields)) = self.0.may_have_id.then(|| request.to_value()) else {
             return (key, request);
@@ -204,7 +214,7 @@ fn may_have_id<T: Data>() -> bool {
 /// The resource from which an archetype reads the requests of a [`ClientHandle`]. A read waits for a request.
 pub struct RequestQueue<T: Data> {
     queue: Input<(Value, T)>,
-    last_key: LastKey,
+    pairing: PairingCache,
 }
 
 impl<T: Data> MappingMacro for RequestQueue<T> {
@@ -214,7 +224,7 @@ impl<T: Data> MappingMacro for RequestQueue<T> {
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<T> {
         let (key, request) = self.queue.read(section, &())?;
-        *self.last_key.of(section).get_mut(section) = key;
+        self.pairing.of(section).on_request(section, key)?;
         Ok(request)
     }
 
@@ -225,8 +235,8 @@ impl<T: Data> MappingMacro for RequestQueue<T> {
 
 /// The resource to which an archetype writes the replies for a [`ClientHandle`]. A write waits while the queue is full.
 pub struct ReplyQueue<T: Data> {
-    queue: Output<(Value, T)>,
-    last_key: LastKey,
+    queue: Backlog<(Value, T)>,
+    pairing: PairingCache,
 }
 
 impl<T: Data> MappingMacro for ReplyQueue<T> {
@@ -239,7 +249,7 @@ impl<T: Data> MappingMacro for ReplyQueue<T> {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {
-        let key = self.last_key.of(section).get(section).clone();
+        let key = self.pairing.of(section).on_reply(section)?;
         self.queue.write(section, &(), (key, reply))
     }
 

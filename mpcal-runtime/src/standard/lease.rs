@@ -5,12 +5,8 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
-
-use super::timer::restart;
+use super::TimerTable;
 use crate::base::error::StepResult;
-use crate::host;
-use crate::resource::{Shared, Timer};
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 
@@ -35,27 +31,13 @@ impl Default for LeaseConfig {
 /// The holder's timer of a lease. A read returns `TRUE` while the timer runs.
 ///
 /// The timer is initially stopped. Writing `TRUE` restarts it, and writing `FALSE` stops it.
-pub struct HolderTimer {
-    duration: Duration,
-    origin: Instant,
-    /// The end of the lease in microseconds since `origin`. A read compares it with the clock, because `alarm` may fire
-    /// late.
-    end: Shared<i64>,
-    /// The timer that wakes a critical section which waits for the end of the lease.
-    alarm: Timer,
-}
+pub struct HolderTimer(TimerTable<()>);
 
 impl HolderTimer {
     /// Creates a stopped timer.
     #[must_use]
     pub fn new(config: &LeaseConfig) -> Self {
-        let duration = config.duration / config.drift_percent.saturating_add(100) * 100;
-        Self { duration, origin: host::now(), end: Shared::new(0), alarm: Timer::new(duration) }
-    }
-
-    /// Returns the moment that is `delay` from now, in microseconds since `origin`.
-    fn after(&self, delay: Duration) -> i64 {
-        i64::try_from((host::now() - self.origin).saturating_add(delay).as_micros()).unwrap_or(i64::MAX)
+        Self(TimerTable::holders(config))
     }
 }
 
@@ -65,18 +47,16 @@ impl MappingMacro for HolderTimer {
     type Write = bool;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
-        Ok(!self.alarm.read(section, &())? && self.after(Duration::ZERO) < *self.end.get(section))
+        self.0.read(section, &())
     }
 
     fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {
-        // The lease counts from now and not from the commit, during which the request may already leave the node.
-        *self.end.get_mut(section) = if start { self.after(self.duration) } else { 0 };
-        self.alarm.write(section, &(), start)
+        self.0.write(section, &(), start)
     }
 }
 
 /// The grantor's timer of a lease. A read returns `TRUE` once the timer has expired, and writing `TRUE` restarts it.
-pub struct GrantorTimer(Timer);
+pub struct GrantorTimer(TimerTable<()>);
 
 impl GrantorTimer {
     /// Creates a running timer, because the process may have granted a lease just before it crashed.
@@ -85,7 +65,7 @@ impl GrantorTimer {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn new(config: &LeaseConfig) -> Self {
-        Self(Timer::started(config.duration))
+        Self(TimerTable::grantors(config))
     }
 }
 
@@ -99,6 +79,6 @@ impl MappingMacro for GrantorTimer {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {
-        restart(&mut self.0, section, start)
+        self.0.write(section, &(), start)
     }
 }

@@ -4,12 +4,10 @@
 //! holds only for a timer that cannot be stopped, and that runs again after a crash.
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::error::{Error, StepResult};
-use crate::resource::Timer;
-use crate::txn::cell::{Cell, CellHeader};
+use super::TimerTable;
+use crate::base::error::StepResult;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
 
@@ -17,24 +15,7 @@ use crate::txn::section::Section;
 ///
 /// The timer restarts when a critical section commits that has read `TRUE` or written `TRUE`. It therefore serves both
 /// as a time-out and as a periodic trigger. Writing `FALSE` is an error.
-pub struct Countdown {
-    timer: Timer,
-    expiry: Arc<ExpiryCell>,
-}
-
-/// A cell without shared state. Its staged flag is set once the critical section has seen the timer fire, so that all
-/// reads of that section agree.
-struct ExpiryCell(Arc<CellHeader>);
-
-impl Cell for ExpiryCell {
-    type Staged = bool;
-
-    fn core(&self) -> &Arc<CellHeader> {
-        &self.0
-    }
-
-    fn commit(&self, _: &mut bool) {}
-}
+pub struct Countdown(TimerTable<()>);
 
 impl Countdown {
     /// Starts a timer whose duration is `after`.
@@ -52,7 +33,7 @@ impl Countdown {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn random(after: Range<Duration>) -> Self {
-        Self { timer: Timer::random(after).running(), expiry: Arc::new(ExpiryCell(CellHeader::new())) }
+        Self(TimerTable::countdowns(after))
     }
 }
 
@@ -62,26 +43,10 @@ impl MappingMacro for Countdown {
     type Write = bool;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
-        if self.timer.read(section, &())? {
-            self.timer.write(section, &(), true)?;
-            *section.stage(&self.expiry) = true;
-        }
-        Ok(section.staged(&self.expiry).is_some_and(|has_fired| *has_fired))
+        self.0.read(section, &())
     }
 
     fn write(&mut self, section: &mut Section, (): &(), start: bool) -> StepResult<()> {
-        if let Some(has_fired) = section.staged(&self.expiry) {
-            *has_fired = false;
-        }
-        restart(&mut self.timer, section, start)
+        self.0.write(section, &(), start)
     }
-}
-
-/// Restarts `timer`, or fails if the model wrote `FALSE` to stop it.
-pub(super) fn restart(timer: &mut Timer, section: &mut Section, start: bool) -> StepResult<()> {
-    if !start {
-        let message = "cannot write FALSE to a standard timer, which never stops: remove the write";
-        return Err(Error::Resource(message.to_owned()).into());
-    }
-    timer.write(section, &(), true)
 }

@@ -353,6 +353,19 @@ impl<'c, T: Item> Iterator for Iter<'c, T> {
         }
     }
 
+    /// Skips whole chunks, because `with (x \in S)` calls this once for each element that it tries.
+    fn nth(&mut self, mut skipped: usize) -> Option<&'c T> {
+        loop {
+            let slice = self.next_slice()?;
+            if let Some([item, rest @ ..]) = slice.get(skipped..) {
+                self.chunk = rest.iter();
+                self.remaining += rest.len();
+                return Some(item);
+            }
+            skipped -= slice.len();
+        }
+    }
+
     fn size_hint(&self) -> (usize, Option<usize>) {
         (self.remaining, Some(self.remaining))
     }

@@ -247,6 +247,13 @@ impl<'s, T: Data> Iterator for Iter<'s, T> {
         }
     }
 
+    fn nth(&mut self, skipped: usize) -> Option<Self::Item> {
+        match self {
+            Iter::Word(bits) => T::at_ordinal(bits.nth(skipped)?),
+            Iter::Sorted(sorted) => Some(&sorted.nth(skipped)?.0),
+        }
+    }
+
     fn size_hint(&self) -> (usize, Option<usize>) {
         match self {
             Iter::Word(bits) => bits.size_hint(),

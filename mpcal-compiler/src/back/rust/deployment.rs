@@ -10,6 +10,7 @@
 mod api;
 mod initial;
 mod links;
+mod requests;
 pub(super) mod summary;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -399,8 +400,9 @@ impl Emitter<'_> {
         let written = (slot.standard.is_none() && slot.is_written()).then(|| quote!(.written()));
         let domain = slot.needs_domain().then(|| self.initial_variable(instance, slot));
         let domain = domain.map(|initial| quote!(.domain(#initial)));
+        let requests = self.request_facts(instance, slot, all);
         let default = self.default_resource(instance, slot, all);
-        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #domain #written.#default?), true)
+        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #domain #written #requests.#default?), true)
     }
 
     /// Generates the method call that chooses the default resource of a parameter.

@@ -8,6 +8,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use crate::ir::normal::{Body, End, Normal};
+use crate::ir::requests::RequestSets;
 use crate::ir::resolved::{
     ArchetypeId, Argument, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, Process, VariableId, VariableKind,
 };
@@ -62,6 +63,8 @@ pub(super) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
     }
     for process in model.processes.iter().filter(|process| is_deployed(process.archetype)) {
         exprs.extend(expression(&process.selves));
+        // A node tests each request against the set that the model accepts.
+        exprs.extend(process.mappings.iter().filter_map(|id| RequestSets::of(model, normal, (*id)?)?.test));
         for (argument, _) in process.arguments.iter().zip(&process.mappings).filter(|(_, via)| via.is_none()) {
             match argument {
                 Argument::Ref(variable, ..) => variables.push(*variable),

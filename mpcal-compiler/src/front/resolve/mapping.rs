@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use super::observed::ProcessVariables;
 use super::usage::Usage;
-use super::{passed, stmt, MappingSide, Resolver, ScopeEntry};
+use super::{accepted, passed, stmt, MappingSide, Resolver, ScopeEntry};
 use crate::base::diagnostic::{count_of, Diagnostic};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -206,7 +206,13 @@ impl Resolver<'_, '_> {
             return Some(*known);
         }
         let clause = Span { start: via.span.start, end: mapping.span.end };
-        let (read, write) = self.bodies(&m, &actuals, template.standard.map(|standard| (standard, clause)));
+        let (mut read, write) = self.bodies(&m, &actuals, template.standard.map(|standard| (standard, clause)));
+        if let Some(set) = accepted::argument(template.standard, mapping) {
+            let set = self.macro_argument(set);
+            self.scope.clear();
+            self.assert_accepted(&mut read, set);
+        }
+
         let global = |actual: &Actual<'_>| if let Actual::Ref(global) = actual { *global } else { None };
         let is_budget = |p: &ast::Parameter| template.standard.is_some() && p.name.text == standard::BUDGET;
         let id = MappingMacroId(self.model.mapping_macros.len() as u32);
@@ -250,7 +256,7 @@ impl Resolver<'_, '_> {
             None => error.and(m.name.span, "defined here"),
         };
         let (takes, gets) = (m.parameters.len(), mapping.arguments.len());
-        if takes != gets {
+        if takes != gets && accepted::argument(standard, mapping).is_none() {
             let message =
                 format!("mapping macro `{}` expects {}, found {gets}", m.name.text, count_of(takes, "argument"));
             let error = explain(Diagnostic::error("arity", mapping.via.span, message));

@@ -8,6 +8,8 @@
 //! commits, and leaves the node once the state that it depends on is durable. A full channel applies backpressure: a
 //! writing section blocks, and the application's `send` waits.
 
+pub(in crate::resource) mod backlog;
+
 use std::sync::Arc;
 
 use super::queue::Queue;

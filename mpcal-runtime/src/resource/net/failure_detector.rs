@@ -19,11 +19,11 @@
 #[cfg(feature = "swim")]
 mod swim;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -47,6 +47,12 @@ const RESOLVE_TIME: Duration = Duration::from_secs(3);
 /// The shortest delay between attempts to connect to a name, which limits the load on the name service.
 const RESOLVE_RETRY: Duration = Duration::from_millis(250);
 
+/// The heartbeat of a running node.
+const ALIVE: u8 = 1;
+
+/// The heartbeat of a node that is about to exit because all its processes have reached `Done`.
+const FINISHED: u8 = 2;
+
 /// Settings for heartbeat-based failure detection.
 #[derive(Clone, Copy, Debug)]
 pub struct FailureDetectorConfig {
@@ -67,7 +73,17 @@ impl Default for FailureDetectorConfig {
 /// A server that sends heartbeats to remote [`FailureDetector`]s, so that they know that this process is alive.
 ///
 /// Dropping the monitor stops the heartbeats.
-pub struct Monitor(AbortHandle);
+pub struct Monitor {
+    task: AbortHandle,
+    state: Arc<MonitorState>,
+}
+
+#[derive(Default)]
+struct MonitorState {
+    is_finished: AtomicBool,
+    /// The number of connections that detectors have opened so far.
+    connection_count: AtomicUsize,
+}
 
 impl Monitor {
     /// Starts a task that sends heartbeats to every detector that connects to `listener`.
@@ -76,26 +92,43 @@ impl Monitor {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn serve(listener: impl Into<Listener>, config: FailureDetectorConfig) -> Self {
-        Self(host::spawn(serve(listener.into(), config)))
+        let state = Arc::<MonitorState>::default();
+        Self { task: host::spawn(serve(listener.into(), config, state.clone())), state }
+    }
+
+    /// Tells detectors that the coming exit is not a crash, and waits until `watcher_count` of them have connected.
+    pub(crate) fn finish(&self, watcher_count: usize, interval: Duration) -> impl Future<Output = ()> + use<> {
+        let state = self.state.clone();
+        async move {
+            state.is_finished.store(true, Ordering::Relaxed);
+            while state.connection_count.load(Ordering::Relaxed) < watcher_count {
+                sleep(interval).await;
+            }
+
+            // Allow for one more heartbeat, and for this node's detectors to reach the peers that wait for them.
+            sleep(interval.max(RESOLVE_RETRY).saturating_add(interval)).await;
+        }
     }
 }
 
 impl Drop for Monitor {
     fn drop(&mut self) {
-        self.0.abort();
+        self.task.abort();
     }
 }
 
-async fn serve(listener: Listener, config: FailureDetectorConfig) {
+async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<MonitorState>) {
     let slots = Arc::new(Semaphore::new(config.max_connections));
     let (mut connections, warnings) = (JoinSet::new(), Warnings::default());
     loop {
         let Ok(slot) = slots.clone().acquire_owned().await else { return };
         match listener.accept().await {
             Ok((stream, _)) => {
+                state.connection_count.fetch_add(1, Ordering::Relaxed);
+                let state = state.clone();
                 connections.spawn(host::task(async move {
                     let _slot = slot;
-                    send_heartbeats(stream, config).await;
+                    send_heartbeats(stream, config, &state).await;
                 }));
             }
             Err(error) => {
@@ -108,8 +141,9 @@ async fn serve(listener: Listener, config: FailureDetectorConfig) {
 }
 
 /// Sends heartbeats until a write fails or times out.
-async fn send_heartbeats(mut stream: Stream, config: FailureDetectorConfig) {
-    while let Ok(Ok(())) = timeout(config.timeout, stream.write_all(&[1])).await {
+async fn send_heartbeats(mut stream: Stream, config: FailureDetectorConfig, state: &MonitorState) {
+    let heartbeat = || if state.is_finished.load(Ordering::Relaxed) { FINISHED } else { ALIVE };
+    while let Ok(Ok(())) = timeout(config.timeout, stream.write_all(&[heartbeat()])).await {
         sleep(config.interval).await;
     }
 }
@@ -153,6 +187,8 @@ pub struct FailureDetector<K: Data> {
 struct Suspicions<K: Data> {
     peers: Peers<K>,
     by_index: Mutex<BTreeMap<K, Shared<bool>>>,
+    /// The ids that exist only in the model. It is set if the detector [follows one](FailureDetector::follow_model).
+    modelled: OnceLock<BTreeSet<K>>,
 }
 
 impl<K: Data> Suspicions<K> {
@@ -207,10 +243,20 @@ impl<K: Data> FailureDetector<K> {
         run: impl FnOnce(Arc<Suspicions<K>>) -> F,
     ) -> Self {
         let by_index = Mutex::new(peers.to_map().into_keys().map(|index| (index, Shared::new(false))).collect());
-        let suspected = Arc::new(Suspicions { peers: peers.clone(), by_index });
+        let suspected = Arc::new(Suspicions { peers: peers.clone(), by_index, modelled: OnceLock::new() });
         let mut task = JoinSet::new();
         task.spawn(host::task(run(suspected.clone())));
         Self { suspected, _task: Arc::new(Mutex::new(task)) }
+    }
+
+    /// Makes the detector behave like the standard mapping macro, which suspects neither a process that has finished
+    /// nor one of the `modelled` ids, which have no real process. A `deployed` process is suspected while no node runs it.
+    pub(crate) fn follow_model(&self, deployed: BTreeSet<K>, modelled: BTreeSet<K>) {
+        self.suspected.modelled.get_or_init(|| modelled);
+        for id in deployed {
+            self.suspected.flag(&id);
+        }
+        self.suspected.suspect_removed();
     }
 
     /// Returns `true` if the process at `index` is currently suspected, and `false` if it is not suspected or not
@@ -238,7 +284,9 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
         for (index, address) in &book {
             watchers.entry(index.clone()).or_insert_with(|| {
                 let mut task = JoinSet::new();
-                task.spawn(host::task(watch_monitor(address.clone(), suspected.flag(index), config)));
+                let all = suspected.clone();
+                let follows_model = move || all.modelled.get().is_some();
+                task.spawn(host::task(watch_monitor(address.clone(), suspected.flag(index), config, follows_model)));
                 (address.clone(), task)
             });
         }
@@ -247,7 +295,12 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
 }
 
 /// Keeps `suspected` up to date from the heartbeats of the monitor at `address`, reconnecting forever.
-async fn watch_monitor(address: Address, suspected: Shared<bool>, config: FailureDetectorConfig) {
+async fn watch_monitor(
+    address: Address,
+    suspected: Shared<bool>,
+    config: FailureDetectorConfig,
+    follows_model: impl Fn() -> bool,
+) {
     let set = |value: bool| {
         if suspected.load() != value {
             tracing::debug!(%address, suspected = value, "failure detector changed its suspicion of a process");
@@ -269,14 +322,17 @@ async fn watch_monitor(address: Address, suspected: Shared<bool>, config: Failur
     };
     let heartbeats = async {
         let mut first_address = 0usize;
+        let mut has_finished = false;
         loop {
             if let Ok(Ok((mut stream, _))) = timeout(connect_limit, address.connect_from(first_address)).await {
                 let mut buffer = [0; 64];
-                while let Ok(Ok(1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
+                while let Ok(Ok(length @ 1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
+                    has_finished = buffer[length - 1] == FINISHED;
                     has_answered.store(true, Ordering::Relaxed);
                     set(false);
                 }
-                if has_answered.load(Ordering::Relaxed) {
+                let is_excused = has_finished && follows_model();
+                if has_answered.load(Ordering::Relaxed) && !is_excused {
                     set(true);
                 }
             }
@@ -295,6 +351,7 @@ impl<K: Data> MappingMacro for FailureDetector<K> {
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<bool> {
         match self.suspected.get(index) {
             Some(suspected) => Ok(*suspected.get(section)),
+            None if self.suspected.modelled.get().is_some_and(|ids| ids.contains(index)) => Ok(false),
             None => {
                 let process = index.to_value();
                 let message = format!("failure detector does not watch process {process}: add its address");

@@ -178,7 +178,8 @@ impl Emitter<'_> {
             let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
             let doc =
                 format!(" Returns the sender of `{name}`. Fails unless `unpair_{}` was called.", requests.binding);
-            methods.push(accessor_method(&doc, &method, &quote!(rt::wiring::InputSender<#t>), name));
+            let (_, sender) = requests.request_handles();
+            methods.push(accessor_method(&doc, &method, &quote!(#sender<#t>), name));
         }
         methods
     }
@@ -187,6 +188,7 @@ impl Emitter<'_> {
     fn accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let name = &*self.model.variable(slot.parameter).name;
         let (read, write) = (self.rust_type(&slot.types.read), self.rust_type(&slot.types.write));
+        let (client, sender) = slot.request_handles();
         let (doc, handle) = match (slot.mapping, slot.standard, instance.client()) {
             (None, ..) => {
                 let (part, stored) = match slot.keys.as_deref().filter(|_| slot.types.indices.len() == 1) {
@@ -204,10 +206,10 @@ impl Emitter<'_> {
                 let (reply, partner) =
                     (self.rust_type(&replies.types.write), self.model.variable(replies.parameter).name);
                 let doc = format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
-                (doc, quote!(rt::wiring::ClientHandle<#read, #reply>))
+                (doc, quote!(#client<#read, #reply>))
             }
             (_, Some(Standard::Requests), None) => {
-                (format!(" Returns the sender of `{name}`."), quote!(rt::wiring::InputSender<#read>))
+                (format!(" Returns the sender of `{name}`."), quote!(#sender<#read>))
             }
             (_, Some(Standard::Replies), None) => {
                 (format!(" Returns the receiver of `{name}`."), quote!(rt::wiring::OutputReceiver<#write>))

@@ -1,0 +1,90 @@
+//! Code generation for the facts about a `Requests` parameter that its default resource needs.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+
+use super::{Instance, Slot};
+use crate::back::rust::code::{Code, ValueCategory};
+use crate::back::rust::expression::rust;
+use crate::back::rust::Emitter;
+use crate::ir::requests::{indices, overlap, RequestSets};
+use crate::ir::resolved::{ExprKind, Standard};
+use crate::ir::storage::{Delivery, ParameterStorage};
+
+impl Slot<'_> {
+    fn request_sets(&self) -> Option<RequestSets<'_>> {
+        RequestSets::in_block(&self.usage.read).filter(|_| self.standard == Some(Standard::Requests))
+    }
+
+    /// Returns the types of the parameter's handle when it is paired with replies, and when it is not.
+    pub(super) fn request_handles(&self) -> (TokenStream, TokenStream) {
+        match self.request_sets().and_then(|sets| sets.test) {
+            Some(_) => (quote!(rt::wiring::CheckedClient), quote!(rt::wiring::CheckedSender)),
+            None => (quote!(rt::wiring::ClientHandle), quote!(rt::wiring::InputSender)),
+        }
+    }
+}
+
+impl Emitter<'_> {
+    /// Generates the calls that describe `slot` further, or `None` if it is not a `Requests` or needs none.
+    pub(super) fn request_facts(
+        &self,
+        instance: &Instance<'_>,
+        slot: &Slot<'_>,
+        all: &[Instance<'_>],
+    ) -> Option<TokenStream> {
+        let mut facts = self.request_filter(instance, slot, &slot.request_sets()?).unwrap_or_default();
+
+        // A process must not take a request that was checked only for another one.
+        let is_specific = |other: &Slot<'_>| {
+            let sets = other.request_sets().into_iter().flat_map(|sets| [Some(sets.choices), sets.test]);
+            let uses_self = sets.flatten().any(|set| set.any(&mut |e| matches!(e.kind, ExprKind::SelfId)));
+            uses_self || other.mapping != slot.mapping
+        };
+        let mut slots = all.iter().flat_map(|instance| &instance.slots);
+        if slots.any(|other| other.global == slot.global && other.standard == slot.standard && is_specific(other)) {
+            facts.extend(quote!(.private()));
+        }
+
+        if overlap::find(self.model, self.normal, &instance.storage).is_some() {
+            // A durable count of open calls would never return to 0 if a crash could lose one of them.
+            let links: Vec<_> = instance.storage.parameters.iter().filter_map(ParameterStorage::delivery).collect();
+            let has_storage = instance.storage.is_durable || !links.is_empty();
+            let is_durable = has_storage && links.iter().all(|link| *link == Delivery::Durable);
+            facts.extend(quote!(.overlapping(#is_durable)));
+        }
+
+        (!facts.is_empty()).then(|| quote!(.for_requests() #facts))
+    }
+
+    /// Generates the test for the accepted requests, which are either declared or the only ones that cannot fail.
+    fn request_filter(&self, instance: &Instance<'_>, slot: &Slot<'_>, sets: &RequestSets<'_>) -> Option<TokenStream> {
+        let inferred = || {
+            let index = indices::find(self.source, self.model, self.normal, slot.mapping?)?;
+            index.needs_choices.then_some(sets.choices)
+        };
+        let accepted = sets.accepted().or_else(inferred)?;
+        let ExprKind::Bound(bound) = sets.request.kind else { return None };
+
+        let mut scope = instance.scope.clone();
+        let submitted = Code::new(rust!(__request), ValueCategory::Ref, slot.types.read.clone());
+        scope.bounds.insert(bound, self.coerce(submitted, &self.types.bounds[bound.index()]));
+        let test = self.membership(sets.request, accepted, &scope).into_result();
+
+        let id = &self.temporaries.id;
+        let own_id = (!instance.id_type.is_copy()).then(|| quote!(let #id = #id.clone();));
+        let request_type = self.rust_type(&slot.types.read);
+        let text = self.source.slice(accepted.span);
+        let is_declared = sets.test.is_some();
+        Some(quote! {
+            .accepting(#text, #is_declared, {
+                let constants = constants.clone();
+                #own_id
+                move |__request: &#request_type| {
+                    let constants = &constants;
+                    #test
+                }
+            })
+        })
+    }
+}

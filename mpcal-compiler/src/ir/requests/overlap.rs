@@ -1,0 +1,290 @@
+//! An abstract interpretation that finds replies which may answer an earlier request than the one that was read last.
+//!
+//! It tracks the unanswered requests along each path of a process. A read under a flag such as `await ~busy` is taken
+//! to mean that the process has finished its earlier requests.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ProcessCode, RequestSets};
+use crate::base::operators::Op;
+use crate::base::source::Span;
+use crate::ir::normal::{Block, End, Jump, Normal, Step};
+use crate::ir::resolved::dependencies::referenced_operators;
+use crate::ir::resolved::{BoundId, Expr, ExprKind, Model, ProcedureId, Standard, VariableId};
+use crate::ir::storage::ProcessStorage;
+
+/// A reply without a `requestId` that the process may write while an earlier request is unanswered.
+pub(crate) struct LateReply {
+    pub(crate) span: Span,
+    /// `true` if the reply is computed from a stored earlier request. Otherwise it may be a mere notification.
+    pub(crate) is_certain: bool,
+}
+
+/// Returns a late reply of a process that has one `Requests` and one `Replies`, preferably a certain one.
+pub(crate) fn find(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> Option<LateReply> {
+    let [requests] = storage.mapped_via(Standard::Requests)[..] else { return None };
+    let [replies] = storage.mapped_via(Standard::Replies)[..] else { return None };
+    let code = ProcessCode::new(model, normal, storage.process);
+
+    let requests_have_id = mentions_id(model, RequestSets::of(model, normal, requests.mapping?)?.choices);
+    let has_id = |step: &Step| match step {
+        Step::Write { parameter, value, .. } if code.referent(*parameter) == replies.parameter => {
+            let is_literal = matches!(value.kind, ExprKind::Record(_) | ExprKind::Str(_) | ExprKind::Int(_));
+            mentions_id(model, value) || (requests_have_id && !is_literal)
+        }
+        _ => false,
+    };
+    if code.steps().into_iter().any(has_id) {
+        return None;
+    }
+
+    let mut search = PathSearch {
+        dependencies: Dependencies::new(storage, &code, requests.parameter),
+        code: &code,
+        requests: requests.parameter,
+        replies: replies.parameter,
+        pending: vec![(None, 0, Progress::default())],
+        found: Vec::new(),
+    };
+    let mut seen = BTreeSet::new();
+    while let Some(entry @ (body, section, progress)) = search.pending.pop() {
+        if seen.insert(entry) {
+            search.block(body, &code.bodies[&body].sections.get(section)?.block, BTreeSet::from([progress]));
+        }
+    }
+    search.found.into_iter().min_by_key(|reply| (!reply.is_certain, reply.span.start))
+}
+
+/// Returns `true` if `e` or an operator that it uses builds a record with the field `requestId`.
+fn mentions_id(model: &Model, e: &Expr) -> bool {
+    let mut has_field = |e: &Expr| match &e.kind {
+        ExprKind::Record(fields) | ExprKind::RecordSet(fields) => fields.iter().any(|(name, _)| *name == "requestId"),
+        _ => false,
+    };
+
+    let mut seen = BTreeSet::new();
+    let mut pending = vec![e];
+    while let Some(e) = pending.pop() {
+        if e.any(&mut has_field) {
+            return true;
+        }
+        let unseen = referenced_operators(e).into_iter().filter(|id| seen.insert(*id));
+        pending.extend(unseen.map(|id| &model.operators[id.index()].body));
+    }
+    false
+}
+
+/// Something on which a value depends.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    /// The request that a read binds to this name.
+    Request(BoundId),
+    /// A collection of requests.
+    Collection,
+    /// An element of such a collection.
+    Element,
+    /// A variable that the process changes.
+    State,
+}
+
+/// The origins of each name of a process, whatever the order of the steps.
+#[derive(Clone, Default, PartialEq)]
+struct Dependencies {
+    bounds: BTreeMap<BoundId, BTreeSet<Origin>>,
+    variables: BTreeMap<VariableId, BTreeSet<Origin>>,
+}
+
+impl Dependencies {
+    fn new(storage: &ProcessStorage<'_>, code: &ProcessCode<'_>, requests: VariableId) -> Self {
+        let is_plain = |id| storage.parameter(code.referent(id)).is_none_or(|stored| stored.mapping.is_none());
+        let mut all = Self::default();
+        loop {
+            let before = all.clone();
+            for step in code.steps() {
+                match step {
+                    Step::Read { bound, parameter, .. } if code.referent(*parameter) == requests => {
+                        all.bind(*bound, BTreeSet::from([Origin::Request(*bound)]));
+                    }
+                    Step::Read { bound, parameter, .. } => {
+                        all.bind(*bound, all.variables.get(&code.referent(*parameter)).cloned().unwrap_or_default());
+                    }
+                    Step::Let { bound, value, .. } => all.bind(*bound, all.of(value)),
+                    Step::Pick { bound, set } => all.bind(*bound, extracted(all.of(set))),
+                    Step::Assign { variable, path, value, .. } if !path.is_empty() => {
+                        all.assign(*variable, collected(all.of(value)));
+                    }
+                    Step::Assign { variable, value, .. } => all.assign(*variable, all.of(value)),
+                    Step::Write { parameter, value, .. } if is_plain(*parameter) => {
+                        all.assign(code.referent(*parameter), all.of(value));
+                    }
+                    _ => {}
+                }
+            }
+            if all == before {
+                return all;
+            }
+        }
+    }
+
+    fn bind(&mut self, bound: BoundId, origins: BTreeSet<Origin>) {
+        self.bounds.entry(bound).or_default().extend(origins);
+    }
+
+    fn assign(&mut self, variable: VariableId, origins: BTreeSet<Origin>) {
+        self.variables.entry(variable).or_default().extend(origins.into_iter().chain([Origin::State]));
+    }
+
+    fn of(&self, e: &Expr) -> BTreeSet<Origin> {
+        let mut inner = BTreeSet::new();
+        e.each_child(&mut |child| inner.extend(self.of(child)));
+
+        match &e.kind {
+            ExprKind::Bound(bound) => self.bounds.get(bound).cloned().unwrap_or_default(),
+            ExprKind::Variable(variable) => self.variables.get(variable).cloned().unwrap_or_default(),
+            ExprKind::Builtin(operator, _)
+                if matches!(operator.id, Op::Append | Op::Concat | Op::Union | Op::Merge) =>
+            {
+                collected(inner)
+            }
+            ExprKind::Builtin(operator, _) if operator.id == Op::Head => extracted(inner),
+            ExprKind::Index(..) | ExprKind::Choose(..) => extracted(inner),
+            _ => inner,
+        }
+    }
+
+    /// Returns `true` if `condition` tests the state of the process, other than by comparing it with a limit.
+    fn is_flag(&self, condition: &Expr) -> bool {
+        match &condition.kind {
+            ExprKind::And(conjuncts) => conjuncts.iter().any(|conjunct| self.is_flag(conjunct)),
+            ExprKind::Builtin(operator, operands)
+                if matches!(operator.id, Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual)
+                    && !operands.iter().any(|operand| matches!(operand.kind, ExprKind::Int(0 | 1))) =>
+            {
+                false
+            }
+            _ => self.of(condition).contains(&Origin::State),
+        }
+    }
+}
+
+fn collected(mut origins: BTreeSet<Origin>) -> BTreeSet<Origin> {
+    if origins.iter().any(|origin| matches!(origin, Origin::Request(_))) {
+        origins.insert(Origin::Collection);
+    }
+    origins
+}
+
+fn extracted(mut origins: BTreeSet<Origin>) -> BTreeSet<Origin> {
+    if origins.contains(&Origin::Collection) {
+        origins.insert(Origin::Element);
+    }
+    origins
+}
+
+/// The abstract state of one path. A request is identified by the name that its read binds.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Progress {
+    last: Option<BoundId>,
+    is_last_answered: bool,
+    /// An unanswered request before the last one.
+    earlier: Option<BoundId>,
+    /// `true` if the current step has read a request.
+    has_read: bool,
+    /// `true` if the current step has tested a flag.
+    is_guarded: bool,
+}
+
+struct PathSearch<'a> {
+    code: &'a ProcessCode<'a>,
+    dependencies: Dependencies,
+    requests: VariableId,
+    replies: VariableId,
+    /// The sections to visit, by body and position.
+    pending: Vec<(Option<ProcedureId>, usize, Progress)>,
+    found: Vec<LateReply>,
+}
+
+impl PathSearch<'_> {
+    fn block(&mut self, body: Option<ProcedureId>, block: &Block, paths: BTreeSet<Progress>) {
+        let mut paths = self.steps(&block.steps, paths);
+        match &block.end {
+            End::Goto(jump) => self.jump(body, jump, &paths),
+            End::Call(procedure, ..) => self.enter(Some(*procedure), 0, &paths),
+            End::Return => self.return_from(body, &paths),
+            End::If(condition, ..) => paths = self.guard(condition, paths),
+            End::Either(_) => {}
+        }
+
+        for inner in block.end.blocks() {
+            self.block(body, inner, paths.clone());
+        }
+    }
+
+    /// Continues after every call of `procedure`.
+    fn return_from(&mut self, procedure: Option<ProcedureId>, paths: &BTreeSet<Progress>) {
+        for (caller, body) in &self.code.bodies {
+            for section in &body.sections {
+                section.block.each(&mut |block| match &block.end {
+                    End::Call(callee, _, Some(jump)) if Some(*callee) == procedure => self.jump(*caller, jump, paths),
+                    _ => {}
+                });
+            }
+        }
+    }
+
+    fn jump(&mut self, body: Option<ProcedureId>, jump: &Jump, paths: &BTreeSet<Progress>) {
+        let sections = &self.code.bodies[&body].sections;
+        if let Some(section) = sections.iter().position(|section| *jump == Jump::Label(section.label)) {
+            self.enter(body, section, paths);
+        }
+    }
+
+    fn enter(&mut self, body: Option<ProcedureId>, section: usize, paths: &BTreeSet<Progress>) {
+        let at_label = |path: &Progress| (body, section, Progress { has_read: false, is_guarded: false, ..*path });
+        self.pending.extend(paths.iter().map(at_label));
+    }
+
+    fn guard(&self, condition: &Expr, paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
+        let is_flag = self.dependencies.is_flag(condition);
+        paths.into_iter().map(|path| Progress { is_guarded: path.is_guarded || is_flag, ..path }).collect()
+    }
+
+    fn steps(&mut self, steps: &[Step], mut paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
+        for step in steps {
+            paths = match step {
+                Step::Await(condition) | Step::If(condition, ..) => self.guard(condition, paths),
+                Step::Read { bound, parameter, .. } if self.code.referent(*parameter) == self.requests => {
+                    paths.into_iter().map(|path| after_read(path, *bound)).collect()
+                }
+                Step::Write { parameter, value, span, .. } if self.code.referent(*parameter) == self.replies => {
+                    paths.into_iter().map(|path| self.after_reply(path, value, *span)).collect()
+                }
+                _ => paths,
+            };
+
+            let arms = step.inner();
+            if !arms.is_empty() {
+                paths = arms.into_iter().flat_map(|arm| self.steps(arm, paths.clone())).collect();
+            }
+        }
+        paths
+    }
+
+    fn after_reply(&mut self, path: Progress, reply: &Expr, span: Span) -> Progress {
+        let origins = self.dependencies.of(reply);
+        let uses = |request: Option<BoundId>| request.is_some_and(|bound| origins.contains(&Origin::Request(bound)));
+
+        let uses_only_earlier = uses(path.earlier) && !uses(path.last) && !path.has_read;
+        let is_surplus = path.is_last_answered && path.earlier.is_some();
+        if uses_only_earlier || is_surplus {
+            self.found.push(LateReply { span, is_certain: uses_only_earlier || origins.contains(&Origin::Element) });
+        }
+        Progress { is_last_answered: true, ..path }
+    }
+}
+
+fn after_read(path: Progress, request: BoundId) -> Progress {
+    let unanswered = path.last.filter(|_| !path.is_last_answered).or(path.earlier);
+    let earlier = unanswered.filter(|_| !path.is_guarded);
+    Progress { last: Some(request), is_last_answered: false, earlier, has_read: true, is_guarded: false }
+}

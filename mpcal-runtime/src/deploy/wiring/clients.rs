@@ -1,0 +1,268 @@
+//! The default resources of `Requests` and `Replies`, and their ends on the console.
+
+use std::any::{type_name, TypeId};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::adapters::{adapt, AnyIndex};
+use super::{Bindings, Erased, Parameter, Start, Usage};
+use crate::deploy::error::{Error, Result};
+use crate::deploy::node::CAPACITY;
+use crate::deploy::plan::Plan;
+use crate::host::Boxed;
+use crate::resource::{input, Backlog, Durable, InputSender, OutputReceiver};
+use crate::standard::{CheckedClient, CheckedSender, ClientHandle, RequestFilter};
+use crate::value::opaque::readable;
+use crate::value::{Data, Eval, Value};
+
+/// The name under which a process's [`ClientHandle`] is among the handles of its parameters.
+const CLIENT: &str = "client handle";
+
+/// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
+#[derive(Default)]
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+pub(in crate::deploy) struct Console(pub(in crate::deploy) Mutex<Vec<Port>>);
+
+/// One end of a queue on the console.
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+pub(in crate::deploy) enum Port {
+    Requests {
+        /// The id of the process that reads the requests.
+        id: Value,
+        parameter: &'static str,
+        queue: Box<dyn RequestPort>,
+    },
+    Replies {
+        /// The id of the process that writes the replies.
+        id: Value,
+        queue: Box<dyn ReplyPort>,
+    },
+}
+
+#[cfg(feature = "deploy")]
+impl Port {
+    /// Returns the process's id and its queue, or `None` if this is a queue of requests.
+    pub(in crate::deploy) fn replies(&self) -> Option<(&Value, &dyn ReplyPort)> {
+        match self {
+            Self::Replies { id, queue } => Some((id, &**queue)),
+            Self::Requests { .. } => None,
+        }
+    }
+}
+
+/// A queue of requests without its type.
+pub(in crate::deploy) trait RequestPort: Send + Sync {
+    /// Parses a request, and returns the future that submits it.
+    #[cfg(feature = "deploy")]
+    fn submit(&self, request: &serde_json::Value) -> Result<Boxed<()>>;
+}
+
+/// A queue of replies without its type.
+#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+pub(in crate::deploy) trait ReplyPort: Send + Sync {
+    /// Waits for the next reply, whose opaque values are in their readable form.
+    fn receive(&self) -> Boxed<Value>;
+}
+
+impl<T: Data> RequestPort for (InputSender<T>, Option<RequestFilter<T>>) {
+    #[cfg(feature = "deploy")]
+    fn submit(&self, request: &serde_json::Value) -> Result<Boxed<()>> {
+        let (queue, filter) = self.clone();
+        let request = crate::deploy::json::read(request)?;
+        if let Some(filter) = filter {
+            filter.check(&request).map_err(|refusal| Error::new(refusal.to_string()))?;
+        }
+
+        Ok(Box::pin(async move { queue.send(request).await }))
+    }
+}
+
+impl<T: Data> ReplyPort for OutputReceiver<T> {
+    fn receive(&self) -> Boxed<Value> {
+        let queue = self.clone();
+        Box::pin(async move {
+            let reply = OutputReceiver::receive(&queue).await;
+            readable::with(|| reply.to_value())
+        })
+    }
+}
+
+impl Usage {
+    /// Returns the name under which the processes of a node share a queue. An entry of a variable is a queue of its
+    /// own.
+    fn queue_name<I: Data>(&self) -> String {
+        match self.keys.as_deref() {
+            _ if TypeId::of::<I>() == TypeId::of::<()>() => self.storage_name(),
+            Some([key]) => format!("{}[{key}]", self.storage_name()),
+            _ => self.own_name(),
+        }
+    }
+
+    fn console<'a>(&self, start: &Start<'a>) -> Option<&'a Console> {
+        start.console.filter(|(_, served)| !served.contains(&self.name)).map(|(console, _)| console)
+    }
+
+    fn capacity(&self, start: &Start<'_>) -> usize {
+        self.target.settings(start.core).capacity.unwrap_or(CAPACITY)
+    }
+}
+
+/// A parameter that is mapped via `Requests`, with the facts that the compiler has found about it.
+#[must_use]
+pub struct RequestParameter<'p, 'a, I, R, W> {
+    parameter: Parameter<'p, 'a, I, R, W>,
+    /// The requests that the console accepts.
+    filter: Option<RequestFilter<R>>,
+    /// `true` if the filter also applies to the handle.
+    is_declared: bool,
+    /// `true` if the process shares its queue with no other.
+    is_private: bool,
+    /// `Some` if requests can overlap, with `true` if unanswered requests survive a crash.
+    overlap: Option<bool>,
+}
+
+impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
+    /// Gives the set of accepted requests. `is_declared` is `false` if the compiler has inferred it.
+    pub fn accepting(
+        mut self,
+        text: &'static str,
+        is_declared: bool,
+        contains: impl Fn(&R) -> Eval<bool> + Send + Sync + 'static,
+    ) -> Self {
+        self.filter = Some(RequestFilter { text, contains: Arc::new(contains) });
+        self.is_declared = is_declared;
+        self
+    }
+
+    /// Declares that other processes expect other requests on the same variable.
+    pub fn private(mut self) -> Self {
+        self.is_private = true;
+        self
+    }
+
+    /// Declares that the process may read a request before it has answered the previous one.
+    pub fn overlapping(mut self, is_durable: bool) -> Self {
+        self.overlap = Some(is_durable);
+        self
+    }
+
+    fn queue_name(&self) -> String {
+        let usage = &self.parameter.usage;
+        let name = usage.queue_name::<I>();
+        if self.is_private {
+            format!("{name} of {}({})", usage.name, usage.id)
+        } else {
+            name
+        }
+    }
+
+    /// Binds the process's only `Requests`. Its only `Replies` has the binding `replies` and the type `A`.
+    pub fn requests_with<A: Data>(self, replies: &str) -> Result<Erased<I, R, W>> {
+        if self.parameter.is_alone(replies) {
+            return self.requests();
+        }
+
+        // Processes share a handle only within a declaration, because others may reply with another type.
+        let name = format!("the client {} of {}", self.queue_name(), self.parameter.usage.name);
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.configurable(plan, &["capacity"]);
+            plan.durable.extend((self.overlap == Some(true)).then(|| usage.own_pattern()));
+        };
+        self.parameter.bind(survey, |usage @ Usage { target, .. }, start @ Start { core, .. }| {
+            let client = core.shared(&name, || Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start))))?;
+            if let Some(is_durable) = self.overlap {
+                let open_count = is_durable.then(|| {
+                    let stored = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
+                    Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
+                });
+                client.expect_overlap(usage.id.clone(), open_count.transpose()?);
+            }
+
+            let queue = client.requests();
+            core.provide(target.process, CLIENT, client.clone());
+            match self.filter.filter(|_| self.is_declared) {
+                Some(filter) => core.provide(target.process, target.parameter, CheckedClient { client, filter }),
+                None => core.provide(target.process, target.parameter, client),
+            }
+            Ok(adapt(AnyIndex::<_, I>::new(queue)))
+        })
+    }
+
+    /// Binds `Requests` to a queue.
+    pub fn requests(self) -> Result<Erased<I, R, W>> {
+        let name = format!("the requests {}", self.queue_name());
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        self.parameter.bind(survey, |usage @ Usage { target, .. }, start @ Start { core, .. }| {
+            let (sender, queue) = core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+            if let Some(Console(ports)) = usage.console(start) {
+                let queue = Box::new((sender.clone(), self.filter.clone()));
+                ports.lock().push(Port::Requests { id: usage.id.clone(), parameter: target.parameter, queue });
+            }
+
+            match self.filter.filter(|_| self.is_declared) {
+                Some(filter) => core.provide(target.process, target.parameter, CheckedSender { sender, filter }),
+                None => core.provide(target.process, target.parameter, sender),
+            }
+            Ok(adapt(AnyIndex::<_, I>::new(queue)))
+        })
+    }
+}
+
+impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
+    /// Continues the description of a parameter that is mapped via `Requests`.
+    pub fn for_requests(self) -> RequestParameter<'p, 'a, I, R, W> {
+        RequestParameter { parameter: self, filter: None, is_declared: false, is_private: false, overlap: None }
+    }
+
+    /// Binds the process's only `Requests`. Its only `Replies` has the binding `replies` and the type `A`.
+    pub fn requests_with<A: Data>(self, replies: &str) -> Result<Erased<I, R, W>> {
+        self.for_requests().requests_with::<A>(replies)
+    }
+
+    /// Binds the process's only `Replies`. It must follow the only `Requests`, which has the binding `binding`
+    /// and the type `Q`.
+    pub fn replies_to<Q: Data>(self, _requests: &str, binding: &str) -> Result<Erased<I, R, W>> {
+        if self.is_alone(binding) {
+            return self.replies();
+        }
+        let open = |usage: &Usage, start: &Start<'_>| {
+            let client = start.core.provided::<ClientHandle<Q, W>>(usage.target.process, CLIENT);
+            Ok(adapt(AnyIndex::<_, I>::new(client.expect("the requests are bound before their replies").replies())))
+        };
+        self.bind(|_, _| {}, open)
+    }
+
+    /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
+    fn is_alone(&self, partner: &str) -> bool {
+        let is_on_console = matches!(&self.node.mode, super::Mode::Start(start) if self.usage.console(start).is_some());
+        let Bindings { binders, unpaired, .. } = self.node.bindings;
+        let is_unpaired = unpaired.contains(partner) || unpaired.contains(self.usage.target.binding);
+        is_on_console || is_unpaired || binders.contains_key(partner)
+    }
+
+    /// Binds `Requests` to a queue.
+    pub fn requests(self) -> Result<Erased<I, R, W>> {
+        self.for_requests().requests()
+    }
+
+    /// Binds `Replies` to a queue of this process.
+    pub fn replies(self) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
+        self.bind(survey, |usage @ Usage { target, .. }, start| {
+            let open = || {
+                let name = format!("the replies of `{}`", usage.own_name());
+                let (queue, receiver) = Backlog::<W>::open(name, usage.capacity(start));
+                if let Some(Console(ports)) = usage.console(start) {
+                    ports.lock().push(Port::Replies { id: usage.id.clone(), queue: Box::new(receiver.clone()) });
+                }
+                (queue, receiver)
+            };
+
+            let kind = format!("replies of the type {} at {:?} in", type_name::<W>(), usage.keys);
+            let (queue, receiver) = usage.per_process(start.core, &kind, open)?;
+            start.core.provide(target.process, target.parameter, receiver);
+            Ok(adapt(AnyIndex::<_, I>::new(queue)))
+        })
+    }
+}

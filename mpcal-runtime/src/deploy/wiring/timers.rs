@@ -1,0 +1,78 @@
+//! The default resources of timers and leases. The parameters of a process that name one variable share their timers.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use super::adapters::adapt;
+use super::{Erased, Parameter, Start, Usage};
+use crate::deploy::error::Result;
+use crate::deploy::node::{NodeCore, Target};
+use crate::deploy::plan::Plan;
+use crate::standard::{LeaseConfig, TimerTable};
+use crate::value::{Data, Value};
+
+/// The default duration of a timer.
+const TIMER: Duration = Duration::from_secs(1);
+
+/// Returns the durations that the cluster gives a timer, or `None` if it does not configure the timer.
+fn configured_durations(target: &Target, core: &NodeCore) -> Option<Range<Duration>> {
+    let settings = target.settings(core);
+    settings.duration.or(settings.jitter)?;
+
+    let shortest = settings.duration.unwrap_or(TIMER);
+    Some(shortest..shortest.saturating_add(settings.jitter.unwrap_or_default()))
+}
+
+impl Usage {
+    /// Returns the durations of a timer, which the cluster may give under the name of any of its parameters.
+    fn durations(&self, core: &NodeCore) -> Range<Duration> {
+        let own = configured_durations(&self.target, core);
+        let inherited = self.siblings(core).find_map(|sibling| {
+            let target = Target { parameter: sibling.parameter, binding: sibling.binding, ..self.target };
+            configured_durations(&target, core)
+        });
+
+        if own.is_some() && inherited.is_some() && own != inherited {
+            self.warn_of_split("another duration");
+        }
+        own.or(inherited).unwrap_or(TIMER..TIMER)
+    }
+}
+
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
+    /// Binds a `Timer` or a `Timeout`.
+    pub fn timer(self) -> Result<Erased<I, R, W>> {
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "jitter"]);
+        self.bind(survey, |usage, Start { core, .. }| {
+            let durations = usage.durations(core);
+            let kind = format!("timers of {durations:?}");
+            usage.per_process(core, &kind, || TimerTable::<Value>::countdowns(durations)).map(adapt)
+        })
+    }
+
+    /// Binds the holder's timer of a lease.
+    pub fn lease(self) -> Result<Erased<I, R, W>> {
+        self.lease_timer("leases", TimerTable::holders)
+    }
+
+    /// Binds the grantor's timer of a lease.
+    pub fn lease_grant(self) -> Result<Erased<I, R, W>> {
+        self.lease_timer("grants", TimerTable::grantors)
+    }
+
+    fn lease_timer(mut self, kind: &str, make: fn(&LeaseConfig) -> TimerTable<Value>) -> Result<Erased<I, R, W>> {
+        // A lease is safe only if both ends agree on its duration.
+        self.usage.target.is_joint = true;
+
+        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "drift_percent"]);
+        self.bind(survey, |usage, Start { core, .. }| {
+            let settings = usage.target.settings(core);
+            let default = LeaseConfig::default();
+            let config = LeaseConfig {
+                duration: settings.duration.unwrap_or(default.duration),
+                drift_percent: settings.drift_percent.unwrap_or(default.drift_percent),
+            };
+            usage.per_process(core, kind, || make(&config)).map(adapt)
+        })
+    }
+}
