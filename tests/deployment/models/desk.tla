@@ -52,7 +52,7 @@ EXTENDS Naturals, Sequences, TLC
     mapping @6 via LeaseGrant(ref faults, TRUE) mapping @7 via LeaseGrant(ref faults, TRUE)
     mapping @8 via Replies mapping @9 via Replies;
   process (jobs = 2) == instance Jobs(ref orders, ref flags, ref due[_], ref work[_])
-    mapping orders via Requests({[count |-> 2]}, [count : Nat \ {self - 2}]) mapping flags via Replies
+    mapping orders via Requests({[count |-> 2]}, {order \in [count : Nat] : order.count # self - 2}) mapping flags via Replies
     mapping due[_] via Timer mapping work[_] via Call(ref faults, {1});
   process (pairs = 3) == instance Pairs(ref requests, ref numbers)
     mapping requests via Requests({1}) mapping numbers via Replies;

@@ -83,7 +83,7 @@ fn the_checker_rejects_a_choice_that_is_not_accepted() -> Result<()> {
     let compilation = Config::new().compilation(&path)?;
     let report =
         Interpreted::with_warnings(&compilation, None).unwrap().check(&SearchOptions::default(), &|_| {}).unwrap();
-    assert!(report.to_string().contains("{3, 4, 9}"), "{report}");
+    assert!(report.to_string().contains("desk.tla:61: assertion failed"), "{report}");
     Ok(())
 }
 
