@@ -1,5 +1,5 @@
-//! Backward compatibility with commit b166118: the command accepts that version's flags, writes its JSON fields, and
-//! reads its step log and checkpoint.
+//! Backward compatibility with the frozen releases: the command accepts their flags, writes their JSON fields, and
+//! reads their step logs and checkpoints.
 #![cfg(feature = "cli")]
 
 #[path = "../../tests/compat/frozen.rs"]
@@ -14,15 +14,17 @@ use tempfile::TempDir;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mpcal-build");
 
-fn release(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat/b166118").join(path)
+fn file_of(release: &str, path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat").join(release).join(path)
 }
 
 /// Returns a directory with the inputs of the recorded commands.
-fn inputs() -> TempDir {
+fn inputs(release: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    frozen::copy_directory(&release("command"), directory.path());
-    for file in ["../stored.tla", "../stored.cfg", "files/stored.steps", "files/faults.checkpoint"].map(release) {
+    frozen::copy_directory(&file_of(release, "command"), directory.path());
+    for file in ["../stored.tla", "../stored.cfg", "files/stored.steps", "files/faults.checkpoint"]
+        .map(|path| file_of(release, path))
+    {
         fs::copy(&file, directory.path().join(file.file_name().unwrap())).unwrap();
     }
     directory
@@ -36,61 +38,69 @@ fn run(directory: &TempDir, arguments: &str) -> [String; 2] {
     [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
-fn recorded(name: &str) -> Vec<Value> {
-    frozen::documents(&fs::read_to_string(release(&format!("files/json/{name}.json"))).unwrap())
+fn recorded(release: &str, name: &str) -> Vec<Value> {
+    frozen::documents(&fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap())
 }
 
 #[test]
 fn every_command_and_flag_is_accepted() {
-    frozen::assert_accepts_flags(PROGRAM, &release("command/flags.txt"));
+    for release in frozen::RELEASES {
+        frozen::assert_accepts_flags(PROGRAM, &file_of(release, "command/flags.txt"));
+    }
 }
 
 #[test]
 fn every_json_field_is_written() {
-    for line in fs::read_to_string(release("command/json.txt")).unwrap().lines() {
-        let ((name, arguments), directory) = (line.split_once(':').unwrap(), inputs());
-        let printed = run(&directory, arguments).concat();
-        let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
-        frozen::assert_has_fields(&(printed + &written), &release(&format!("files/json/{name}.json")));
+    for release in frozen::RELEASES {
+        for line in fs::read_to_string(file_of(release, "command/json.txt")).unwrap().lines() {
+            let ((name, arguments), directory) = (line.split_once(':').unwrap(), inputs(release));
+            let printed = run(&directory, arguments).concat();
+            let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
+            frozen::assert_has_fields(&(printed + &written), &file_of(release, &format!("files/json/{name}.json")));
+        }
     }
 }
 
 #[test]
 fn a_step_log_has_the_same_steps_and_is_validated() {
-    let directory = inputs();
-    let [shown, _] = run(&directory, "trace show stored.steps");
-    let (shown, expected) = (frozen::documents(&shown), recorded("steps"));
-    assert_eq!(shown.len(), expected.len());
-    for (step, expected) in shown.iter().zip(&expected) {
-        expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&step[field], value, "{field}"));
+    for release in frozen::RELEASES {
+        let directory = inputs(release);
+        let [shown, _] = run(&directory, "trace show stored.steps");
+        let (shown, expected) = (frozen::documents(&shown), recorded(release, "steps"));
+        assert_eq!(shown.len(), expected.len());
+        for (step, expected) in shown.iter().zip(&expected) {
+            expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&step[field], value, "{field}"));
+        }
+        let [verdict, _] = run(&directory, "trace check stored.tla stored.steps");
+        let verdict = &frozen::documents(&verdict)[0];
+        assert_eq!((&verdict["verdict"], &verdict["steps"]), (&json!("explained"), &json!(11)));
     }
-    let [verdict, _] = run(&directory, "trace check stored.tla stored.steps");
-    let verdict = &frozen::documents(&verdict)[0];
-    assert_eq!((&verdict["verdict"], &verdict["steps"]), (&json!("explained"), &json!(11)));
 }
 
 /// The model folds a sequence, which b166118 did in the opposite order. The checkpoint's states are therefore wrong,
-/// and the search must restart.
+/// and the search must restart. The checkpoints of 13e1d832 lack the environment's state, and restart too.
 #[test]
 fn a_checkpoint_is_rebuilt_with_a_notice() {
-    let directory = inputs();
-    let verify = |flags: &str| {
-        let [report, notices] = run(&directory, &format!("verify --threads 1 {flags} faults.tla"));
-        let report = &frozen::documents(&report)[0];
-        (["error", "generated", "distinct", "depth", "complete"].map(|field| report[field].clone()), notices)
-    };
-    let (fresh, _) = verify("");
-    assert_eq!((&fresh[0], &fresh[4]), (&Value::Null, &json!(true)));
+    for release in frozen::RELEASES {
+        let directory = inputs(release);
+        let verify = |flags: &str| {
+            let [report, notices] = run(&directory, &format!("verify --threads 1 {flags} faults.tla"));
+            let report = &frozen::documents(&report)[0];
+            (["error", "generated", "distinct", "depth", "complete"].map(|field| report[field].clone()), notices)
+        };
+        let (fresh, _) = verify("");
+        assert_eq!((&fresh[0], &fresh[4]), (&Value::Null, &json!(true)));
 
-    let resume = "--checkpoint faults.checkpoint --resume";
-    let (rebuilt, notices) = verify(resume);
-    assert!(notices.contains("faults.checkpoint is from an earlier version: searching again"), "{notices}");
-    assert_eq!(rebuilt, fresh);
+        let resume = "--checkpoint faults.checkpoint --resume";
+        let (rebuilt, notices) = verify(resume);
+        assert!(notices.contains("faults.checkpoint is from an earlier version: searching again"), "{notices}");
+        assert_eq!(rebuilt, fresh);
 
-    // A search that stops at a limit replaces the file, and the next one resumes from that.
-    let (limited, _) = verify(&format!("{resume} --max-states 20"));
-    assert_eq!(limited[4], json!(false));
-    let (resumed, notices) = verify(resume);
-    assert!(!notices.contains("earlier version"), "{notices}");
-    assert_eq!(resumed, fresh);
+        // A search that stops at a limit replaces the file, and the next one resumes from that.
+        let (limited, _) = verify(&format!("{resume} --max-states 20"));
+        assert_eq!(limited[4], json!(false));
+        let (resumed, notices) = verify(resume);
+        assert!(!notices.contains("earlier version"), "{notices}");
+        assert_eq!(resumed, fresh);
+    }
 }

@@ -1,32 +1,38 @@
-//! Compatibility with commit b166118: a data directory that it wrote, its flags and its JSON fields.
+//! Compatibility with the frozen releases: the data and backups that they wrote, their flags and their JSON fields.
 
 mod cluster;
 #[path = "../../tests/compat/frozen.rs"]
 mod frozen;
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use serde_json::json;
+use serde_json::{json, Value};
 
-use crate::cluster::{raftkv, Cluster};
+use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
 
-fn release(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat/b166118").join(path)
+fn file_of(release: &str, path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat").join(release).join(path)
 }
 
 /// Returns a stopped cluster with the recorded data and configuration, on free ports.
-fn recorded_cluster() -> Cluster {
+fn recorded_cluster(release: &str) -> Cluster {
     let cluster = Cluster::stopped();
-    frozen::copy_directory(&release("files/raftkv/data"), &cluster.path("data"));
-    fs::copy(release("raftkv/secret"), cluster.path("secret")).unwrap();
-    let config = fs::read_to_string(release("raftkv/cluster.toml")).unwrap();
-    let mut parts = config.split("127.0.0.1:");
-    let head = parts.next().unwrap().to_owned();
-    let config =
-        parts.zip(&cluster.ports).fold(head, |done, (part, port)| format!("{done}127.0.0.1:{port}{}", &part[5..]));
+    frozen::copy_directory(&file_of(release, "files/raftkv/data"), &cluster.path("data"));
+    fs::copy(file_of(release, "raftkv/secret"), cluster.path("secret")).unwrap();
+    let config = fs::read_to_string(file_of(release, "raftkv/cluster.toml")).unwrap();
+
+    let mut ports = cluster.ports.iter();
+    let mut etcd_ports = cluster.etcd.iter();
+    let with_free_port = |line: &str| match line.split_once(" = \"127.0.0.1:") {
+        Some(("etcd", _)) => format!("etcd = \"127.0.0.1:{}\"\n", etcd_ports.next().unwrap()),
+        Some((key, _)) => format!("{key} = \"127.0.0.1:{}\"\n", ports.next().unwrap()),
+        None => format!("{line}\n"),
+    };
+    let config: String = config.lines().map(with_free_port).collect();
     fs::write(cluster.path("cluster.toml"), config).unwrap();
     cluster
 }
@@ -60,46 +66,110 @@ fn assert_recorded_keys(cluster: &Cluster) {
 
 #[test]
 fn a_released_data_directory_opens_without_loss() {
-    let mut cluster = recorded_cluster();
+    for release in frozen::RELEASES {
+        let mut cluster = recorded_cluster(release);
+        cluster.run_all();
+        assert_recorded_keys(&cluster);
+        let recorded = fs::read_to_string(file_of(release, "files/raftkv/watch.json")).unwrap();
+        let events = frozen::documents(&history(&cluster, recorded.lines().count()));
+        assert_eq!(events.len(), 42);
+        for (event, expected) in events.iter().zip(frozen::documents(&recorded)) {
+            expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&event[field], value, "{field}"));
+        }
+
+        assert_eq!(cluster.json(&["put", "new", "written today"])["version"], 1);
+        (0..3).for_each(|server| cluster.kill(server));
+        // Server 3 had crashed before the last recorded write. Every majority includes it here.
+        (1..3).for_each(|server| cluster.run(server));
+        assert_recorded_keys(&cluster);
+        assert_eq!(cluster.json(&["get", "new"])["value"], "written today");
+    }
+}
+
+/// Posts `request` to the JSON gateway of server 1, and returns the response.
+fn post(cluster: &Cluster, route: &str, token: &str, request: &Value) -> Value {
+    let mut stream = TcpStream::connect(("127.0.0.1", cluster.etcd[0])).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let body = request.to_string();
+    let headers = format!("Authorization: {token}\r\nContent-Length: {}", body.len());
+    stream.write_all(format!("POST /v3/{route} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
+
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap()
+}
+
+/// Asserts that `app` can read only the key `lock`, that `root` can read `last` too, and that the lease exists.
+fn assert_recorded_users(cluster: &Cluster) {
+    let [root, app] = ["root", "app"].map(|name| {
+        let login = json!({ "name": name, "password": format!("password of {name}") });
+        let response = post(cluster, "auth/authenticate", "", &login);
+        response["token"].as_str().unwrap_or_else(|| panic!("{response}")).to_owned()
+    });
+
+    let can_read = |token: &str, key: &str| post(cluster, "kv/range", token, &json!({ "key": key }))["count"] == "1";
+    let [lock, last] = ["bG9jaw==", "bGFzdA=="];
+    assert!(can_read(&app, lock) && can_read(&root, last));
+    assert!(!can_read(&app, last) && !can_read("", lock));
+
+    assert_eq!(post(cluster, "lease/timetolive", &root, &json!({ "ID": 7 }))["grantedTTL"], "3600");
+}
+
+#[test]
+fn released_users_keep_their_passwords_and_permissions() {
+    let mut cluster = recorded_cluster("13e1d832");
     cluster.run_all();
-    assert_recorded_keys(&cluster);
-    let recorded = fs::read_to_string(release("files/raftkv/watch.json")).unwrap();
-    let events = frozen::documents(&history(&cluster, recorded.lines().count()));
-    assert_eq!(events.len(), 42);
-    for (event, expected) in events.iter().zip(frozen::documents(&recorded)) {
-        expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&event[field], value, "{field}"));
+    cluster.leader();
+    assert_recorded_users(&cluster);
+}
+
+#[test]
+fn a_released_backup_is_restored_without_loss() {
+    let snapshot = |arguments: &[&str]| {
+        let backup = file_of("13e1d832", "files/raftkv/backup.db");
+        let output = Command::new(raftkv()).arg("snapshot").args(arguments).arg(backup).output().unwrap();
+        assert!(output.status.success(), "{}", text(&output));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    frozen::assert_has_fields(&snapshot(&["status", "-w", "json"]), &file_of("13e1d832", "files/raftkv/snapshot.json"));
+
+    let mut cluster = recorded_cluster("13e1d832");
+    fs::remove_dir_all(cluster.path("data")).unwrap();
+    for id in ["1", "2", "3"] {
+        snapshot(&["restore", "--config", cluster.path("cluster.toml").to_str().unwrap(), "--id", id]);
     }
 
-    assert_eq!(cluster.json(&["put", "new", "written today"])["version"], 1);
-    (0..3).for_each(|server| cluster.kill(server));
-    // Server 3 had crashed before the last recorded write. Every majority includes it here.
-    (1..3).for_each(|server| cluster.run(server));
+    cluster.run_all();
     assert_recorded_keys(&cluster);
-    assert_eq!(cluster.json(&["get", "new"])["value"], "written today");
+    assert_recorded_users(&cluster);
 }
 
 #[test]
 fn every_command_and_flag_is_accepted() {
-    frozen::assert_accepts_flags(env!("CARGO_BIN_EXE_raftkv"), &release("raftkv/flags.txt"));
+    for release in frozen::RELEASES {
+        frozen::assert_accepts_flags(env!("CARGO_BIN_EXE_raftkv"), &file_of(release, "raftkv/flags.txt"));
+    }
 }
 
 #[test]
 fn every_json_field_is_written() {
-    let mut cluster = recorded_cluster();
-    cluster.run_all();
-    let check = |cluster: &Cluster, arguments: &[&str]| {
-        let recorded = release(&format!("files/raftkv/{}.json", arguments[0]));
-        frozen::assert_has_fields(&cluster.json(arguments).to_string(), &recorded);
-    };
-    check(&cluster, &["put", "key0", "again"]);
-    check(&cluster, &["get", "key0"]);
-    check(&cluster, &["delete", "key0"]);
-    check(&cluster, &["txn", "--then", "put other taken", "--then", "get key1"]);
-    check(&cluster, &["members"]);
-    check(&cluster, &["transfer"]);
-    check(&cluster, &["bench", "--commands", "10", "--keys", "2", "--clients", "1"]);
-    // The status of an unreachable server has different fields.
-    let follower = (cluster.leader() + 1) % 3;
-    cluster.kill(follower);
-    check(&cluster, &["status"]);
+    for release in frozen::RELEASES {
+        let mut cluster = recorded_cluster(release);
+        cluster.run_all();
+        let check = |cluster: &Cluster, arguments: &[&str]| {
+            let recorded = file_of(release, &format!("files/raftkv/{}.json", arguments[0]));
+            frozen::assert_has_fields(&cluster.json(arguments).to_string(), &recorded);
+        };
+        check(&cluster, &["put", "key0", "again"]);
+        check(&cluster, &["get", "key0"]);
+        check(&cluster, &["delete", "key0"]);
+        check(&cluster, &["txn", "--then", "put other taken", "--then", "get key1"]);
+        check(&cluster, &["members"]);
+        check(&cluster, &["transfer"]);
+        check(&cluster, &["bench", "--commands", "10", "--keys", "2", "--clients", "1"]);
+        // The status of an unreachable server has different fields.
+        let follower = (cluster.leader() + 1) % 3;
+        cluster.kill(follower);
+        check(&cluster, &["status"]);
+    }
 }

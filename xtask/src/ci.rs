@@ -27,7 +27,7 @@ pub(crate) enum Step {
     /// Check that the command compiles as users install it, that build scripts' dependencies compile without it, and
     /// that the crates can be packaged
     Light,
-    /// Check that the public API of b166118 is unchanged
+    /// Check that the public API of the frozen releases is unchanged
     Compat,
 }
 

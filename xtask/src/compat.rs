@@ -14,8 +14,8 @@ use serde_json::Value;
 
 use crate::repository::{self, cargo, command, root, run, target_directory};
 
-/// The release whose public API is frozen.
-const BASELINE: &str = "b166118";
+/// The releases whose public API is frozen.
+const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
 
 /// The release whose examples are also run.
 const FIRST: &str = "8b4ce3d";
@@ -29,7 +29,10 @@ const GENERALIZED: [(&str, &str); 1] = [(
 
 /// Compiles the frozen examples with their own manifests and tests, and runs those of the oldest release.
 pub(crate) fn run_examples() -> Result<()> {
-    run(frozen_workspace(BASELINE)?.args(["check", "--workspace", "--all-targets"]))?;
+    for release in RELEASES {
+        run(frozen_workspace(release)?.args(["check", "--workspace", "--all-targets"]))?;
+    }
+
     run(frozen_workspace(FIRST)?.args(["check", "--workspace"]))?;
     for example in ["dqueue", "locksvc", "proxy"] {
         // Each example checks its own result, and fails if that is wrong.
@@ -38,14 +41,22 @@ pub(crate) fn run_examples() -> Result<()> {
     Ok(())
 }
 
-/// Returns `Err` if rustdoc has a warning, or if an item of the frozen API listing is missing or has another signature.
+/// Returns `Err` if rustdoc has a warning, or if an item of a frozen API listing is missing or has another signature.
 ///
 /// `cargo` is a cargo command without arguments. With the environment of the last test run, it builds nothing.
 pub(crate) fn check_api(cargo: Command) -> Result<()> {
-    let file = frozen(BASELINE).join("api.txt");
+    let libraries = Libraries::read(root(), rustdoc::current(cargo)?)?;
+    RELEASES.iter().try_for_each(|release| check_release(release, &libraries))
+}
+
+fn check_release(release: &str, libraries: &Libraries) -> Result<()> {
+    let file = frozen(release).join("api.txt");
     let listing = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let frozen: BTreeSet<String> = listing.lines().map(str::to_owned).collect();
-    let mut current = list(root(), rustdoc::current(cargo)?, &frozen)?;
+
+    // A type that a release exported under two names is listed under that of its definition.
+    let mut current = libraries.list(&frozen);
+    current.extend(libraries.list(&BTreeSet::new()));
     for (released, generalized) in GENERALIZED {
         if current.contains(generalized) {
             current.insert(released.to_owned());
@@ -54,11 +65,11 @@ pub(crate) fn check_api(cargo: Command) -> Result<()> {
     let missing: Vec<_> = frozen.difference(&current).map(String::as_str).collect();
     ensure!(
         missing.is_empty(),
-        "these public items of {BASELINE} were removed or changed:\n\n{}\n\nRestore them, and add new items instead. \
+        "these public items of {release} were removed or changed:\n\n{}\n\nRestore them, and add new items instead. \
          `cargo xtask api --print` lists the current items.",
         missing.join("\n")
     );
-    println!("all {} public items of {BASELINE} are unchanged", frozen.len());
+    println!("all {} public items of {release} are unchanged", frozen.len());
     Ok(())
 }
 
@@ -66,17 +77,21 @@ pub(crate) fn check_api(cargo: Command) -> Result<()> {
 pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     let sources = commit.map_or_else(|| Ok(root().to_owned()), export)?;
     let files = if commit.is_some() { rustdoc::exported(&sources) } else { rustdoc::current(cargo("")) }?;
-    list(&sources, files, &BTreeSet::new())?.iter().for_each(|line| println!("{line}"));
+    Libraries::read(&sources, files)?.list(&BTreeSet::new()).iter().for_each(|line| println!("{line}"));
     Ok(())
 }
 
-/// Runs `cargo-semver-checks` on each library against the baseline.
+/// Runs `cargo-semver-checks` on each library against each release.
 pub(crate) fn semver() -> Result<()> {
     let installed = cargo("semver-checks --version").output().is_ok_and(|output| output.status.success());
     ensure!(installed, "cargo-semver-checks is missing: run `cargo install --locked cargo-semver-checks`");
-    let copies = target().join("baseline");
+    RELEASES.into_iter().try_for_each(semver_against)
+}
+
+fn semver_against(release: &str) -> Result<()> {
+    let copies = target().join("baseline").join(release);
     fs::create_dir_all(&copies)?;
-    for (name, file) in rustdoc::exported(&export(BASELINE)?)? {
+    for (name, file) in rustdoc::exported(&export(release)?)? {
         fs::copy(file, copies.join(name).with_extension("json"))?;
     }
     let mut failed = Vec::new();
@@ -97,7 +112,7 @@ pub(crate) fn semver() -> Result<()> {
             failed.push(name);
         }
     }
-    ensure!(failed.is_empty(), "cargo-semver-checks rejects {}", failed.join(", "));
+    ensure!(failed.is_empty(), "cargo-semver-checks rejects {} against {release}", failed.join(", "));
     Ok(())
 }
 
@@ -149,16 +164,31 @@ fn export(commit: &str) -> Result<PathBuf> {
     Ok(sources)
 }
 
-/// Returns a line for each public item and each feature of a workspace's libraries.
-fn list(workspace: &Path, files: rustdoc::Files, frozen: &BTreeSet<String>) -> Result<BTreeSet<String>> {
-    let (mut lines, mut crates) = (BTreeSet::new(), Vec::new());
-    for (name, file) in files {
-        let json: Value = serde_json::from_slice(&fs::read(&file)?).with_context(|| file.display().to_string())?;
-        crates.push(json);
-        lines.extend(
-            rustdoc::features(&workspace.join(&name))?.iter().map(|feature| format!("{name}/{feature} feature")),
-        );
+/// The descriptions of a workspace's libraries.
+struct Libraries {
+    /// Rustdoc's JSON for each library.
+    crates: Vec<Value>,
+    /// A line for each Cargo feature.
+    features: Vec<String>,
+}
+
+impl Libraries {
+    fn read(workspace: &Path, files: rustdoc::Files) -> Result<Self> {
+        let mut libraries = Self { crates: Vec::new(), features: Vec::new() };
+        for (name, file) in files {
+            let json = serde_json::from_slice(&fs::read(&file)?).with_context(|| file.display().to_string())?;
+            libraries.crates.push(json);
+
+            let features = rustdoc::features(&workspace.join(&name))?;
+            libraries.features.extend(features.iter().map(|feature| format!("{name}/{feature} feature")));
+        }
+        Ok(libraries)
     }
-    lines.extend(api::list(&crates, frozen));
-    Ok(lines)
+
+    /// Returns a line for each public item and each feature. Renamed types have their names in `frozen`.
+    fn list(&self, frozen: &BTreeSet<String>) -> BTreeSet<String> {
+        let mut lines = api::list(&self.crates, frozen);
+        lines.extend(self.features.iter().cloned());
+        lines
+    }
 }

@@ -111,13 +111,13 @@ enum Task {
     ///
     /// Everything listens on loopback, or in network namespaces that the task creates and deletes.
     Distributed(distributed::Arguments),
-    /// Check that every public item of commit b166118 is unchanged, as the step `compat` of `ci` does
+    /// Check that every public item of the frozen releases is unchanged, as the step `compat` of `ci` does
     Api {
         /// Print the public items instead: those of the working tree, or of a commit
         #[arg(long, value_name = "COMMIT")]
         print: Option<Option<String>>,
     },
-    /// Run cargo-semver-checks on the libraries against commit b166118
+    /// Run cargo-semver-checks on the libraries against the frozen releases
     ///
     /// Needs `cargo install --locked cargo-semver-checks`, and a clone that has that commit.
     Semver,

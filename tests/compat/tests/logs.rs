@@ -5,6 +5,9 @@
 
 #[path = "../b166118/writer/src/network.rs"]
 mod network;
+#[allow(clippy::all, reason = "it is frozen")]
+#[path = "../13e1d832/writer/src/programs.rs"]
+mod programs;
 #[allow(dead_code, reason = "only the writer records a step log")]
 #[path = "../b166118/writer/src/store.rs"]
 mod store;
@@ -28,6 +31,10 @@ use crate::network::{letter, receive, send, Post};
 /// The rounds to add each time a log is opened. The first and the last range are empty.
 #[allow(clippy::reversed_empty_ranges)]
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
+
+/// The logs that the writer of b166118 wrote when it was built against each release.
+const LOGS: [(&str, &str); 4] =
+    [("b166118", "log"), ("b166118", "compacted"), ("13e1d832", "log"), ("13e1d832", "compacted")];
 
 fn files(release: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(release).join("files")
@@ -54,15 +61,15 @@ fn assert_values(values: &str, release: &str, rounds: i64) {
 }
 
 #[tokio::test]
-async fn variables_archetypes_crdts_and_replicated_variables_of_format_4_open() {
-    for name in ["log", "compacted"] {
-        let directory = copy("b166118", name);
+async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_and_5_open() {
+    for (release, name) in LOGS {
+        let directory = copy(release, name);
         for rounds in OPENINGS {
             let (wal, last) = (open(&directory, "node.wal"), *rounds.end());
             let mut values = network::agree(&wal, rounds.clone()).await.unwrap();
             values += &store::replicate(&wal, rounds).await.unwrap();
             values += &store::edit(&wal, last).await.unwrap();
-            assert_values(&values, "b166118", last);
+            assert_values(&values, release, last);
             wal.close().await.unwrap();
         }
     }
@@ -139,6 +146,31 @@ async fn a_refused_log_of_format_4_is_unchanged_and_can_be_migrated() {
     assert_eq!(Durable::new(&wal, "finished", Str::from("")).unwrap().load(), Str::from("7 rounds"));
 }
 
+#[tokio::test]
+async fn generated_nodes_resume_from_their_released_logs() {
+    programs::finish_handover(copy("13e1d832", "nodes").path()).await.unwrap();
+}
+
+#[tokio::test]
+async fn released_deployments_and_cluster_files_work() {
+    programs::load_clusters(&files("13e1d832").join("clusters")).unwrap();
+    programs::place_peers().unwrap();
+    programs::collect_levels(tempfile::tempdir().unwrap().path()).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_released_program_stops_with_an_undelivered_message_and_resumes() {
+    let data = tempfile::tempdir().unwrap();
+    programs::interrupt_handover(data.path()).await.unwrap();
+    programs::finish_handover(data.path()).await.unwrap();
+}
+
+#[test]
+fn models_with_standard_macros_keep_their_hashes() {
+    let hashes = [programs::locks::MODEL_HASH, programs::standard_macros::MODEL_HASH, programs::survey::MODEL_HASH];
+    assert_eq!(format!("{hashes:x?}\n"), fs::read_to_string(files("13e1d832").join("hashes.txt")).unwrap());
+}
+
 async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
     for n in numbers {
         let received = tokio::time::timeout(Duration::from_secs(30), receive(post, at)).await;
@@ -148,12 +180,12 @@ async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
 
 /// The writer sent 1 to 4, 11 to 14 and 21 to 24, and received 1, 11, 12 and 21.
 #[tokio::test]
-async fn undelivered_messages_of_format_4_arrive_once_and_in_order() {
+async fn undelivered_messages_of_formats_4_and_5_arrive_once_and_in_order() {
     // For the mailboxes 1, 0 and 2: the message to send, then the messages to receive.
     let openings: [[(i64, &[i64]); 3]; 2] =
         [[(5, &[2, 3]), (15, &[13]), (25, &[22, 23, 24])], [(6, &[4, 5, 6]), (16, &[14, 15, 16]), (26, &[25, 26])]];
-    for name in ["log", "compacted"] {
-        let directory = copy("b166118", name);
+    for (release, name) in LOGS {
+        let directory = copy(release, name);
         for opening in openings {
             let (node, peer) = (open(&directory, "node.wal"), open(&directory, "peer.wal"));
             let [near, far] = network::mailboxes(&node, &peer).await.unwrap();

@@ -32,7 +32,7 @@ fn every_chapter_is_in_the_table_of_contents() {
 /// Recursively collects the files with `extension`. Skips build output and files that are deliberately invalid or
 /// frozen.
 fn collect_files(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) {
-    const EXCLUDED: [&str; 7] = ["target", "ui", "errors", "node_modules", ".git", "8b4ce3d", "b166118"];
+    const EXCLUDED: [&str; 8] = ["target", "ui", "errors", "node_modules", ".git", "8b4ce3d", "b166118", "13e1d832"];
     for entry in fs::read_dir(directory).expect("the directory is readable").flatten() {
         let path = entry.path();
         if path.is_dir() && !EXCLUDED.iter().any(|name| path.ends_with(name)) {

@@ -1,0 +1,7 @@
+//! Compiles the models.
+
+fn main() {
+    for name in ["locks", "standard_macros", "survey"] {
+        mpcal_build::build(format!("models/{name}.tla"));
+    }
+}
