@@ -4,8 +4,10 @@
 //! module must not import `cli`, because build scripts compile this crate without `cli`.
 
 mod cargo;
+pub(crate) mod deny;
 mod error;
 pub(crate) mod inputs;
+mod outputs;
 #[cfg(feature = "cli")]
 mod spec;
 
@@ -24,6 +26,7 @@ use mpcal_values::Value;
 
 pub use self::error::Error;
 use self::inputs::Inputs;
+use self::outputs::{write_if_changed, write_module};
 
 /// Compiles a model from a build script, with the default [`Config`].
 ///
@@ -190,6 +193,9 @@ impl Config {
 
     /// Turns warnings with the given diagnostic code into errors.
     ///
+    /// The group `strict` stands for the warnings that a program may not behave as its checked model does. Later
+    /// versions may add codes to it.
+    ///
     /// # Examples
     ///
     /// Denying `untyped` ensures that everything in the generated code has a static type:
@@ -203,7 +209,11 @@ impl Config {
     /// assert!(Config::new().deny("untyped").compile_text("M.tla", model, None).is_err());
     /// ```
     pub fn deny(&mut self, code: impl Into<String>) -> &mut Self {
-        self.deny.push(code.into());
+        let code = code.into();
+        if code == deny::STRICT {
+            self.deny.extend(deny::STRICT_CODES.iter().map(|member| (*member).to_owned()));
+        }
+        self.deny.push(code);
         self
     }
 
@@ -374,7 +384,7 @@ impl Config {
     /// ```
     pub fn compile_text(&self, name: &str, text: &str, directory: Option<&Path>) -> Result<Compiled, Error> {
         let inputs = Inputs::default();
-        generate_rust(&self.compilation_of_text(Source::new(name, text), directory, &inputs)?, inputs.present())
+        self.generate_rust(&self.compilation_of_text(Source::new(name, text), directory, &inputs)?, inputs.present())
     }
 
     /// Translates a model that is given as a string to plain PlusCal.
@@ -397,7 +407,7 @@ impl Config {
     pub fn compile_file(&self, path: impl AsRef<Path>) -> Result<Compiled, Error> {
         let inputs = Inputs::default();
         let compilation = self.compilation_of_file(path.as_ref(), &inputs)?;
-        generate_rust(&compilation, inputs.present().into_iter().filter(|file| file != path.as_ref()).collect())
+        self.generate_rust(&compilation, inputs.present().into_iter().filter(|file| file != path.as_ref()).collect())
     }
 
     /// Compiles a model from a build script, like [`compile`](Self::compile), but exits the process on failure.
@@ -478,7 +488,7 @@ impl Config {
         let mut stale = Vec::from_iter(separate);
         if let Ok(target) = self.output_path(path) {
             let module = format!("::core::compile_error!({:?});\n", format!("the model does not compile:\n{report}"));
-            stale.extend(write_if_changed(&target, &module).err().map(|_| target));
+            stale.extend(write_module(&target, path, &module).err().map(|_| target));
         }
         for file in stale.into_iter().filter(|file| file.is_file()) {
             if let Err(error) = fs::remove_file(&file) {
@@ -491,7 +501,7 @@ impl Config {
     fn write(&self, path: &Path, inputs: &Inputs) -> Result<String, Error> {
         let compilation = self.compilation_of_file(path, inputs)?;
         let separate = self.separate_tla.as_ref().map(|module| (module, compilation.separate_tla(module)));
-        let compiled = generate_rust(&compilation, Vec::new())?;
+        let compiled = self.generate_rust(&compilation, Vec::new())?;
         if let Some((module, tla)) = separate {
             let tla = tla.ok_or_else(|| Error::text(compilation.report(false)))?;
             let path = separate_path(path, module)?;
@@ -499,8 +509,23 @@ impl Config {
             let old = inputs::read_if_present(&path).map_err(|e| Error::file(&path, &e))?;
             write_if_changed(&path, old.map_or_else(|| tla.clone().into_bytes(), |old| old.encode(&tla)))?;
         }
-        write_if_changed(&self.output_path(path)?, &compiled.rust)?;
-        Ok(compiled.warnings)
+
+        let is_strict = self.deny.iter().any(|code| code == deny::STRICT);
+        match write_module(&self.output_path(path)?, path, &compiled.rust)? {
+            None => Ok(compiled.warnings),
+            Some(ambiguity) if is_strict => Err(Error::text(format!("error: {ambiguity}"))),
+            Some(ambiguity) => Ok(format!("warning: {ambiguity}{}", compiled.warnings)),
+        }
+    }
+
+    /// Generates the Rust module, or returns the rendered diagnostics if the compilation has errors.
+    fn generate_rust(&self, compilation: &Compilation, modules: Vec<PathBuf>) -> Result<Compiled, Error> {
+        let rust = compilation.rust().map(str::to_owned);
+        let report = deny::warn_unknown(&self.deny) + &compilation.report(false);
+        match rust.filter(|_| !compilation.has_errors()) {
+            Some(rust) => Ok(Compiled { rust, warnings: report, modules }),
+            None => Err(Error::text(report)),
+        }
     }
 
     /// Returns the path of the generated Rust module for the model at `path`.
@@ -530,13 +555,6 @@ pub(crate) fn separate_path(model: &Path, module: &str) -> Result<PathBuf, Error
         ));
     }
     Ok(path)
-}
-
-fn write_if_changed(path: &Path, contents: impl AsRef<[u8]>) -> Result<(), Error> {
-    if fs::read(path).is_ok_and(|old| old == contents.as_ref()) {
-        return Ok(());
-    }
-    fs::write(path, contents).map_err(|e| Error::file(path, &e))
 }
 
 /// Checks the syntax of a TLA+ module, with or without an MPCal block.
@@ -572,16 +590,6 @@ pub fn format(path: &str, text: &str) -> Result<String, Error> {
 /// been created from a string, so that its encoding is UTF-8.
 fn edited_text(source: &Source, new: &str) -> String {
     String::from_utf8(source.encode(new)).expect("a source that was UTF-8 is encoded in UTF-8")
-}
-
-/// Generates the Rust module, or returns the rendered diagnostics if the compilation has errors.
-fn generate_rust(compilation: &Compilation, modules: Vec<PathBuf>) -> Result<Compiled, Error> {
-    let rust = compilation.rust().map(str::to_owned);
-    let report = compilation.report(false);
-    match rust.filter(|_| !compilation.has_errors()) {
-        Some(rust) => Ok(Compiled { rust, warnings: report, modules }),
-        None => Err(Error::text(report)),
-    }
 }
 
 #[cfg(all(test, feature = "cli"))]

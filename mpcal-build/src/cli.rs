@@ -198,7 +198,7 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         config.configuration(path);
     }
     for code in cli.deny {
-        if mpcal_compiler::explain::find(&code).is_none() {
+        if !crate::build_script::deny::is_known(&code) {
             return ExitCode::from(explain::report_unknown_code(&code, cli.message_format) as u8);
         }
         config.deny(code);

@@ -3,6 +3,7 @@
 #![cfg(feature = "cli")]
 
 mod crashes;
+mod mistakes;
 mod project;
 
 use project::Project;

@@ -250,6 +250,7 @@ impl Compilation {
             self.rust.get().map(|a| &a.diagnostics),
         ];
         results.into_iter().flatten().flat_map(Diagnostics::iter).cloned().for_each(|d| all.push(d));
+        all.remove_superseded(&["ignored-annotation", "unknown-property"]);
         let mut all = all.sorted();
         if self.tla_is_replaced() {
             all.retain(|d| d.code != "stale-translation");
@@ -485,7 +486,7 @@ impl Compilation {
         self.memoize(&self.resolved, |out| {
             let parsed = self.parsed.ok()?;
             let mut file = File { module: parsed.module.clone(), block: parsed.block.clone()? };
-            crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
+            let durable_markers = crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
             // Afterwards, each seam is a variable, two mapping macros and a process.
             crate::front::seam::expand(&mut file.block, &parsed.seams);
             // Afterwards, the processes have the fairness that `PlusCal options` specifies.
@@ -512,6 +513,7 @@ impl Compilation {
             rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.
             crate::front::check::check(&file.block, &model, rules, out);
+            crate::middle::annotations::ignored::warn(&self.sources, &model, file.block.span, &durable_markers, out);
             Some(ResolvedModel { file, model })
         })
     }

@@ -6,6 +6,7 @@ use clap::ValueEnum;
 
 use super::{report, route, Exit, MessageFormat};
 use crate::Config;
+use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation};
 
 /// Check models for errors without writing any file.
@@ -61,11 +62,18 @@ impl Check {
         let unreadable = |error| report::file_error(format, &error);
         let source = config.source(file).map_err(unreadable)?;
         let is_mpcal = mentions_mpcal_block(&source);
+        if is_mpcal && self.only.is_none() {
+            let mut config = config.clone();
+            config.deny("unknown-property");
+            let compilation = report::compile(&config, file, format, |c| self.run_back_ends(c))?;
+            return check_properties(file, &compilation, &config, format);
+        }
+
         let mut shown = Vec::new();
-        if is_mpcal || has_plain_algorithm(&source) || self.only.is_some() {
+        if has_plain_algorithm(&source) || self.only.is_some() {
             shown = report::compile(config, file, format, |c| self.run_back_ends(c))?.diagnostics();
         }
-        if is_mpcal || self.only.is_some() {
+        if self.only.is_some() {
             return Ok(());
         }
         let configuration = config.configuration_of(file).map_err(unreadable)?;
@@ -82,4 +90,29 @@ impl Check {
         let rust = self.only == Some(BackEnd::Pluscal) || compilation.rust().is_some();
         pluscal && rust
     }
+}
+
+/// Reports the unknown names and wrong calls in the configuration's properties, for which `verify` rejects the model.
+fn check_properties(
+    file: &Path,
+    compilation: &Compilation,
+    config: &Config,
+    format: MessageFormat,
+) -> Result<(), Exit> {
+    let configuration = config.configuration_of(file).map_err(|error| report::file_error(format, &error))?;
+    if configuration.is_none() || compilation.checkable_model().is_some() {
+        return Ok(());
+    }
+
+    // A property may use names that only the TLA+ translation defines.
+    let spec = config.spec_compilation(compilation.sources().model().clone(), configuration, false);
+    let mut errors = compilation.diagnostics();
+    errors.retain(|d| d.severity == Severity::Error && matches!(d.code, "unknown-name" | "arity"));
+    route::take_refusals(compilation, &spec, config, &mut errors);
+    if errors.is_empty() {
+        return Ok(());
+    }
+
+    report::show(compilation.sources(), &errors, format);
+    Err(Exit::Failure)
 }

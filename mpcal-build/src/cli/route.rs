@@ -114,7 +114,7 @@ pub(super) fn route(
 
 /// Removes the errors that only the archetype engine has from `diagnostics`. Returns a refusal if no other error is
 /// left.
-fn take_refusals(
+pub(super) fn take_refusals(
     compilation: &Compilation,
     spec: &SpecCompilation,
     config: &Config,

@@ -65,6 +65,7 @@ mod steps;
 mod strictness;
 mod temporaries;
 mod text;
+mod undeployed_process;
 mod variants;
 
 use std::cell::{Cell, RefCell};
@@ -116,6 +117,9 @@ pub(crate) fn emit(
     let archetypes: Vec<_> = (0..model.archetypes.len()).map(|n| cx.archetype(n)).collect();
     let environment = cx.environment();
     let deployment = (deployment || deployment::is_implied(model)).then(|| cx.deployment());
+    if deployment.is_some() {
+        undeployed_process::warn(model, normal, out);
+    }
     let constants = cx.constants();
     let opaque = cx.opaque_types();
     cx.reject_enumerated_opaque_sets();

@@ -185,6 +185,13 @@ impl Diagnostics {
         self.list
     }
 
+    /// Removes each diagnostic with one of the `general` codes if a more specific one starts at the same place.
+    pub(crate) fn remove_superseded(&mut self, general: &[&str]) {
+        let specific = self.list.iter().filter(|d| !general.contains(&d.code));
+        let starts: Vec<_> = specific.map(|d| d.primary.span.start).collect();
+        self.list.retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
+    }
+
     /// Returns the number of diagnostics.
     #[must_use]
     pub(crate) fn len(&self) -> usize {

@@ -9,12 +9,14 @@ use crate::syntax::lex::Token;
 
 const MARKER: &str = "@durable";
 
-/// Marks each declaration of `block` that follows a `@durable` comment.
-pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics) {
+/// Marks each declaration of `block` that follows a `@durable` comment. Returns the markers that took effect.
+pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics) -> Vec<Span> {
     let markers = markers(source, block.span);
     if markers.is_empty() {
-        return;
+        return Vec::new();
     }
+
+    let mut applied = Vec::new();
     let tokens = crate::syntax::tokens_of(source);
     let (mut errors, mut is_intended) = (Vec::new(), !block.imports.is_empty());
     for marker in markers {
@@ -34,6 +36,7 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
         match name.and_then(|name| flag_of(block, name.span)) {
             Some(is_durable) => {
                 *is_durable = true;
+                applied.push(marker);
                 is_intended = true;
             }
             None => errors.push(error.because("what follows cannot be durable")),
@@ -43,6 +46,7 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
     for error in errors.into_iter().filter(|_| is_intended) {
         out.push(error);
     }
+    applied
 }
 
 /// Returns `true` if a word follows `marker` in its comment, as in `@durable: written to disk`.

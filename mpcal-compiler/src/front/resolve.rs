@@ -18,6 +18,7 @@ mod properties;
 mod restart;
 mod specification;
 mod stmt;
+mod unknown_property;
 mod usage;
 
 use std::collections::{HashMap, HashSet};
@@ -212,6 +213,7 @@ pub(crate) fn resolve(
         None => {
             cx.out.truncate(before);
             cx.overrides.ignored.drain(..).for_each(|warning| cx.out.push(warning));
+            cx.warn_unknown_properties();
         }
     }
     cx.model

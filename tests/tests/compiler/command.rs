@@ -226,9 +226,7 @@ fn init_makes_a_crate_once() {
     let made = directory.path().join("first");
     assert_eq!(mpcal(&made, &["check", "counter.tla"]).status.code(), Some(0));
     assert!(made.join("src/main.rs").exists() && made.join("build.rs").exists() && made.join("counter.cfg").exists());
-    assert!(fs::read_to_string(made.join("build.rs"))
-        .unwrap()
-        .contains(r#".deny("always-fails").build("counter.tla")"#));
+    assert!(fs::read_to_string(made.join("build.rs")).unwrap().contains(r#".deny("strict").build("counter.tla")"#));
 }
 
 #[test]

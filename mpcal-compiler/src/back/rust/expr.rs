@@ -10,6 +10,7 @@ use super::expression::{rust, Precedence, Rust};
 use super::names::ident;
 use super::place::Lvalue;
 use super::Emitter;
+use crate::base::diagnostic::Diagnostic;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, Update, VariableId, VariableKind};
 use crate::ir::types::{Tag, Type, MAX_TUPLE};
@@ -233,9 +234,7 @@ impl Emitter<'_> {
                 "this use of a higher-order operator is not supported",
             ),
             ExprKind::Opaque(_, why) => self.unsupported_expr(e, "this expression", why),
-            ExprKind::Read(..) => {
-                self.unsupported_expr(e, "a read", "normalization left the read inside an expression")
-            }
+            ExprKind::Read(parameter, _) => self.read_in_initial_value(e, *parameter),
             ExprKind::And(items) => self.junction(items, Precedence::And, s),
             ExprKind::Or(items) => self.junction(items, Precedence::Or, s),
             ExprKind::Index(f, i) => self.index(f, i, s),
@@ -325,6 +324,17 @@ impl Emitter<'_> {
     /// Reports `e` as unsupported and returns a placeholder, so that generation can continue and report further errors.
     pub(super) fn unsupported_expr(&self, e: &Expr, what: &str, why: &str) -> Code {
         self.unsupported(e.span, what, why);
+        Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value)
+    }
+
+    /// Reports a read of a `ref` parameter in an initial value. Normalization turns every other read into a step.
+    fn read_in_initial_value(&self, e: &Expr, parameter: VariableId) -> Code {
+        let name = self.model.variable(parameter).name;
+        self.problems.borrow_mut().push(
+            Diagnostic::error("rust-unsupported", e.span, format!("an initial value cannot read `{name}` in Rust"))
+                .because("a running process reads shared variables and resources only in its steps")
+                .help("assign the variable at the first label, or pass the initial value as a parameter without `ref`"),
+        );
         Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value)
     }
 

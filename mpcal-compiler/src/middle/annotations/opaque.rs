@@ -69,7 +69,7 @@ fn error(span: Span, message: String) -> Diagnostic {
 
 /// Returns `true` if the marker at offset `at` of `text` starts an annotation. Two words that no `;` follows on their
 /// line are the author's prose, because no type starts that way.
-fn is_annotation(text: &str, at: usize) -> bool {
+pub(super) fn is_annotation(text: &str, at: usize) -> bool {
     let line = text[at + WORD.len()..].lines().next().unwrap_or_default();
     let mut words = line.split_whitespace();
     let is_prose = !line.contains(';')

@@ -1,0 +1,46 @@
+//! The names that `deny` accepts: the diagnostic codes, and the group `strict`.
+
+use mpcal_compiler::diagnostic::nearest;
+use mpcal_compiler::explain::EXPLANATIONS;
+
+/// The group of the warnings that a program may not behave as its checked model does.
+pub(super) const STRICT: &str = "strict";
+
+/// The members of [`STRICT`].
+pub(super) const STRICT_CODES: &[&str] = &[
+    "always-fails",
+    "ambiguous-reply",
+    "answer-in-one-step",
+    "call-in-one-step",
+    "computed-inbox",
+    "default-annotation",
+    "ignored-annotation",
+    "link-across-crash",
+    "request-index",
+    "restart",
+    "unchecked-crash",
+    "unchecked-request",
+    "undeployed-process",
+    "unknown-property",
+];
+
+fn names<'n>() -> impl Iterator<Item = &'n str> {
+    EXPLANATIONS.iter().map(|explanation| explanation.code).chain([STRICT])
+}
+
+/// Returns `true` if `name` is a diagnostic code or a group.
+pub(crate) fn is_known(name: &str) -> bool {
+    names().any(|known| known == name)
+}
+
+/// Returns a rendered warning for each of the `denied` names that is unknown.
+pub(super) fn warn_unknown(denied: &[String]) -> String {
+    let warning = |name: &String| {
+        let help = match nearest(name, names()) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None => "run `mpcal-build explain` to list the codes".to_owned(),
+        };
+        format!("warning: there is no diagnostic code `{name}` to deny\n  = help: {help}\n")
+    };
+    denied.iter().filter(|name| !is_known(name)).map(warning).collect()
+}
