@@ -1,5 +1,6 @@
 //! Tests of `--crashes`, `@crashes` and `--cluster`, and of the warnings about crashes that a check leaves out.
 
+mod additions;
 #[cfg(feature = "cluster")]
 mod placement;
 mod warnings;

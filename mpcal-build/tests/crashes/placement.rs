@@ -84,3 +84,10 @@ fn a_full_link_blocks_or_loses() {
     let overflowing = deployed(project(MESSAGES, "INVARIANT KeepsLast"), &["1", "2"], "mailboxes.inbox_capacity = 1");
     overflowing.expect(VERIFY, 1, "KeepsLast is violated");
 }
+
+#[test]
+fn only_a_default_capacity_is_assumed() {
+    let with = |settings| deployed(exchange(EXCHANGE), &["'a'", "'b'"], settings);
+    with("").expect(VERIFY, 0, "no queue");
+    assert!(!with("resources.net.capacity = 2").expect(VERIFY, 0, PASSED).contains("no queue"));
+}

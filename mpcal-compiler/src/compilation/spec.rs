@@ -1,5 +1,7 @@
 //! The driver of the front end for plain TLA+: [`SpecCompilation`].
 
+mod added;
+mod branches;
 mod scenario;
 #[cfg(test)]
 mod tests;
@@ -10,14 +12,14 @@ use mpcal_eval::spec::Spec;
 
 use super::{Compilation, Options};
 use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
-use crate::base::source::{Source, Sources};
+use crate::base::source::{Source, Sources, Span};
 use crate::base::stack::with_stack;
-use crate::base::symbol::Symbol;
 use crate::front::community::library_module;
 use crate::front::crashes::annotated_count;
 use crate::front::load::ModuleReader;
 use crate::front::spec::load::{load, Translated};
 use crate::front::spec::{bundle, invariants};
+use crate::ir::resolved::Variable;
 use crate::ir::scenario::Scenario;
 use crate::ir::trees::Trees;
 use crate::syntax;
@@ -68,6 +70,8 @@ pub struct SpecCompilation {
     check_deadlock: Option<bool>,
     has_mpcal_block: bool,
     crash_count: u8,
+    /// The variables that the translations have added for crashes and environment steps.
+    added_variables: Vec<Variable>,
 }
 
 impl SpecCompilation {
@@ -76,7 +80,7 @@ impl SpecCompilation {
     /// The work is done on a separate thread with a large stack, and the calling thread waits for it.
     #[must_use]
     pub fn new(source: Source, reader: &ModuleReader<'_>, options: SpecOptions) -> Self {
-        let mut compilation = with_stack(|| Self::resolve(source, reader, &options));
+        let mut compilation = with_stack(|| Self::resolve_with_fallback(source, reader, &options));
         for denied in compilation.diagnostics.iter_mut().filter(|d| options.deny.iter().any(|code| *code == d.code)) {
             denied.severity = Severity::Error;
         }
@@ -86,7 +90,41 @@ impl SpecCompilation {
         compilation
     }
 
-    fn resolve(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions) -> Self {
+    /// Resolves the specification. A model whose `INSTANCE` lacks an added variable gets no environment steps.
+    fn resolve_with_fallback(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions) -> Self {
+        let complete = Self::resolve(source.clone(), reader, options, &[]);
+        let missing = complete.missing_substitutions();
+        if missing.is_empty() {
+            return complete;
+        }
+
+        let paths: Vec<_> = missing.iter().map(|(_, declared)| &*complete.sources.file(*declared).path).collect();
+        let mut reduced = Self::resolve(source, reader, options, &paths);
+        if reduced.has_errors() {
+            return complete;
+        }
+
+        for (instance, declared) in missing {
+            let old = complete.sources.file(instance);
+            let new = reduced.sources.files().find(|file| file.path == old.path && file.text == old.text);
+            let span = new.map_or(reduced.sources.model().span(0..0), |file| file.span(old.range(instance)));
+            reduced.diagnostics.push(scenario::reduced_instance(span, complete.sources.slice(declared)));
+        }
+        reduced.diagnostics.sort_by_key(|diagnostic| diagnostic.primary.span.start);
+        reduced
+    }
+
+    /// Returns each `INSTANCE` that has no substitution for an added variable, with that variable's declaration.
+    fn missing_substitutions(&self) -> Vec<(Span, Span)> {
+        let missing = |error: &Diagnostic| {
+            let declared = error.further.first().filter(|_| error.code == "unknown-name")?.span;
+            let is_added = self.added_variables.iter().any(|added| *added.name == *self.sources.slice(declared));
+            is_added.then_some((error.primary.span, declared))
+        };
+        self.diagnostics.iter().filter_map(missing).collect()
+    }
+
+    fn resolve(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions, without_environment: &[&str]) -> Self {
         let mut out = Diagnostics::default();
         let (source, bundle) = match bundle::root(&source) {
             Some(root) => (root, Some(source)),
@@ -104,6 +142,7 @@ impl SpecCompilation {
         let mut translator = Translator {
             reader,
             scenario,
+            without_environment,
             crash_count: 0,
             added_variables: Vec::new(),
             has_mpcal_block: false,
@@ -124,7 +163,15 @@ impl SpecCompilation {
         let Translator { has_mpcal_block, failure, crash_count, added_variables, .. } = translator;
         if let Some(failure) = failure {
             let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
-            return Self { sources, diagnostics, spec: None, check_deadlock, has_mpcal_block, crash_count };
+            return Self {
+                sources,
+                diagnostics,
+                spec: None,
+                check_deadlock,
+                has_mpcal_block,
+                crash_count,
+                added_variables,
+            };
         }
         let algorithms = sources.files().filter(|file| syntax::has_plain_algorithm(file));
         algorithms.filter_map(syntax::stale_translation).for_each(|warning| out.push(warning));
@@ -136,7 +183,10 @@ impl SpecCompilation {
             .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
         let mut spec = spec.flatten();
         spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
-        spec.iter_mut().for_each(|spec| scenario::extend_view(spec, &added_variables));
+        if let Some(spec) = &mut spec {
+            scenario::extend_view(spec, &added_variables);
+            added_variables.iter().for_each(|variable| added::complete_behaviour(spec, variable));
+        }
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
             scenario::expose_crashes(spec, options.scenario.nodes.is_some(), start, &mut out);
         }
@@ -147,6 +197,7 @@ impl SpecCompilation {
             check_deadlock,
             has_mpcal_block,
             crash_count,
+            added_variables,
         }
     }
 
@@ -200,6 +251,15 @@ impl SpecCompilation {
         self.crash_count
     }
 
+    /// Returns the spans of the branches that a translation has taken from standard macros, or has added itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn generated_branches(&self) -> Vec<Span> {
+        let Some(spec) = self.spec().filter(|_| self.has_mpcal_block) else { return Vec::new() };
+        let added: Vec<_> = self.added_variables.iter().filter_map(|own| added::position(spec, own.name)).collect();
+        with_stack(|| branches::generated(spec, &self.sources, &added))
+    }
+
     /// Returns `true` if the root module, or a module that it extends or instantiates, has an `--mpcal` block.
     #[must_use]
     pub fn has_mpcal_block(&self) -> bool {
@@ -212,9 +272,11 @@ struct Translator<'r> {
     reader: &'r ModuleReader<'r>,
     /// The scenario for the next MPCal model.
     scenario: Scenario,
+    /// The paths of the models that get no environment steps.
+    without_environment: &'r [&'r str],
     crash_count: u8,
     /// The variables that the translation has added for its crashes and its environment steps.
-    added_variables: Vec<Symbol>,
+    added_variables: Vec<Variable>,
     has_mpcal_block: bool,
     /// The first compilation that failed to translate its module.
     failure: Option<Compilation>,
@@ -227,12 +289,12 @@ impl Translator<'_> {
 
         if let Some((trees, Some(crashes))) = compilation.translated_trees(&mut Diagnostics::default()) {
             let added = [Some(crashes.variables.left), crashes.variables.ended_calls, crashes.variables.rejoining];
-            self.added_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).name).collect();
+            self.added_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).clone()).collect();
             self.crash_count = crashes.count;
         }
 
         if let Some(Trees { model, .. }) = compilation.normal_with_environment() {
-            self.added_variables.extend(model.environment.variables().map(|id| model.variable(id).name));
+            self.added_variables.extend(model.environment.variables().map(|id| model.variable(id).clone()));
         }
     }
 
@@ -245,6 +307,7 @@ impl Translator<'_> {
         }
         let options = Options { on_this_thread: true, ..Options::default() };
         let compilation = Compilation::with_reader(source.clone(), self.reader, options);
+        self.scenario.omits_environment = self.without_environment.contains(&&*source.path);
         let compilation = if is_mpcal { compilation.with_scenario(self.scenario.clone()) } else { compilation };
         if let (Some(source), Some(definitions)) = (compilation.translated_source(), compilation.tla()) {
             if is_mpcal {

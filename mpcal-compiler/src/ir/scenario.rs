@@ -32,6 +32,8 @@ pub struct Scenario {
     pub capacities: BTreeMap<String, usize>,
     /// `true` to leave out the step that ends all faults, in the interpreter too. A random walk would take it early.
     pub has_endless_faults: bool,
+    /// `true` to leave out all environment steps and their variables.
+    pub(crate) omits_environment: bool,
 }
 
 /// The global variables that a translation adds for crashes.

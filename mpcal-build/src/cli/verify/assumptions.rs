@@ -2,7 +2,7 @@
 //!
 //! In: a model, and the scope of its search. Out: one line for each bound and each idealization that the verdict rests on.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mpcal_compiler::trees::{Argument, ExprKind, Initial, MappingMacro, Model, Standard, VariableId};
 use mpcal_compiler::{Compilation, Span};
@@ -23,6 +23,8 @@ pub(super) struct Scope<'s> {
     pub(super) crash_count: u8,
     /// `true` if the layout and the link capacities come from a cluster file.
     pub(super) has_cluster: bool,
+    /// The capacities that the search enforces, by the name of the link's variable.
+    pub(super) capacities: &'s BTreeMap<String, usize>,
     /// The processes that the cluster file puts on no node.
     pub(super) unplaced: &'s [String],
     /// The mapping macros that have blocked a write, or `None` if the search has not recorded them.
@@ -121,9 +123,20 @@ impl<'m> Finder<'m> {
         }
 
         let unbounded = [Standard::ReliableLink, Standard::DurableLink, Standard::Broadcast];
-        if !self.scope.has_cluster && unbounded.into_iter().any(|link| !self.uses(link).is_empty()) {
-            self.add("capacity", "no queue reaches the capacity of its link (see `--cluster`)".to_owned());
+        let is_checked = |argument: &Argument| {
+            let Argument::Ref(link, ..) = argument else { return false };
+            self.scope.capacities.contains_key(&*self.model.variable(*link).name)
+        };
+        if unbounded.into_iter().flat_map(|link| self.uses(link)).all(|(_, argument)| is_checked(argument)) {
+            return;
         }
+
+        let message = if self.scope.has_cluster {
+            "no queue fills a link that has the default capacity"
+        } else {
+            "no queue reaches the capacity of its link (see `--cluster`)"
+        };
+        self.add("capacity", message.to_owned());
     }
 
     fn timing(&mut self) {

@@ -175,7 +175,13 @@ impl<'r> Run<'r> {
         let has_cluster = self.config.scenario.nodes.is_some();
         assumptions::find(
             compilation,
-            &Scope { crash_count, has_cluster, unplaced: &self.config.unplaced, blocked_writes },
+            &Scope {
+                crash_count,
+                has_cluster,
+                capacities: &self.config.scenario.capacities,
+                unplaced: &self.config.unplaced,
+                blocked_writes,
+            },
         )
     }
 
@@ -226,6 +232,10 @@ impl<'r> Run<'r> {
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
         (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
+        if let Some(vacuity) = &mut findings.vacuity {
+            let generated = compilation.generated_branches();
+            vacuity.findings.retain(|finding| !generated.contains(&finding.excerpt.span));
+        }
         if system.has_behaviour() {
             if findings.report.generated == 0 && findings.report.is_exhaustive() {
                 findings.remark = Some("there is no initial state, because the initial predicate cannot be satisfied");

@@ -1,16 +1,21 @@
 //! The adjustments of a specification whose translation has the crash action or environment steps.
 
-use mpcal_eval::spec::{Builtin, Spec, Term, TermKind};
+use mpcal_eval::spec::{Behaviour, Builtin, Spec, Term, TermKind};
 
+use super::added::{position, reaches};
 use crate::back::tla::CRASH_ACTION;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
-use crate::base::symbol::Symbol;
+use crate::ir::resolved::Variable;
 
 /// Keeps the configuration at `configuration` from hiding crashes.
 pub(super) fn expose_crashes(spec: &mut Spec, has_layout: bool, configuration: Span, out: &mut Diagnostics) {
-    // A specification has only the definitions that its configuration reaches.
-    if spec.behaviour.is_some() && !spec.definitions.iter().any(|definition| definition.name.contains(CRASH_ACTION)) {
+    let Some(Behaviour::Specification(steps) | Behaviour::InitAndNext(_, steps)) = &spec.behaviour else { return };
+    let is_crash = |kind: &TermKind| {
+        let TermKind::Call(id, _) = kind else { return false };
+        spec.definitions[id.0 as usize].name.contains(CRASH_ACTION)
+    };
+    if !reaches(&spec.definitions, &steps.term, is_crash) {
         out.push(
             Diagnostic::error("configuration", configuration, "the configured behaviour has no crashes")
                 .help("base it on `Next`, or add `\\E node \\in NodeLayout : NodeCrash(node)` to its steps"),
@@ -23,12 +28,19 @@ pub(super) fn expose_crashes(spec: &mut Spec, has_layout: bool, configuration: S
     }
 }
 
+/// Returns the warning for an `INSTANCE` that has no substitution for the added variable `name`.
+pub(super) fn reduced_instance(instance: Span, name: &str) -> Diagnostic {
+    Diagnostic::warning("tlc-difference", instance, format!("TLC needs a substitution for `{name}`"))
+        .because("this instance is checked without the environment's steps, so a search of it can miss a hang")
+        .help(format!("declare `VARIABLE {name}` before the instance, or add `WITH {name} <- …` to a refinement"))
+}
+
 /// Extends the `VIEW` by the variables that the translation has `added`, whose steps the view would otherwise hide.
-pub(super) fn extend_view(spec: &mut Spec, added: &[Symbol]) {
+pub(super) fn extend_view(spec: &mut Spec, added: &[Variable]) {
+    let positions: Vec<_> = added.iter().filter_map(|variable| position(spec, variable.name)).collect();
     if let Some(view) = spec.view.as_mut().filter(|_| !added.is_empty()) {
         let location = view.term.location;
-        let positions = added.iter().filter_map(|name| spec.variables.iter().position(|known| **known == **name));
-        let variables = positions.map(|position| Term { kind: TermKind::Variable(position), location });
+        let variables = positions.into_iter().map(|position| Term { kind: TermKind::Variable(position), location });
         view.term.kind = TermKind::Builtin(Builtin::Tuple, variables.chain([view.term.clone()]).collect());
     }
 }

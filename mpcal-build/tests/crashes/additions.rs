@@ -1,0 +1,53 @@
+//! Tests of the variables and branches that a translation adds to its model.
+
+use super::{project, PASSED};
+use crate::project::Project;
+
+const MODEL: &str = r#"---- MODULE m ----
+EXTENDS Naturals, TLC
+(* --mpcal m {
+  import Call;
+  archetype A(ref service) {
+    ask: service := 1;
+    wait: either { await service.status = "ok"; } or { await service.status = "odd"; goto ask; };
+  }
+  variables calls = <<>>; failures = 0; poked = FALSE;
+  fair process (a = 1) == instance A(ref calls) mapping calls via Call(ref failures, {1});
+} *)
+\* BEGIN TRANSLATION
+\* END TRANSLATION
+Start == calls = <<>> /\ failures = 1 /\ poked = FALSE /\ pc = <<"ask">>
+Poke == ~poked /\ poked' = TRUE /\ UNCHANGED <<calls, failures, pc>>
+Steps == Next \/ Poke
+Own == Start /\ [][Steps]_vars /\ WF_vars(Poke)
+Poked == <>poked
+Refines == [][Next]_vars
+====
+"#;
+
+#[test]
+fn hand_written_formulas_need_not_mention_added_variables() {
+    let own = project(MODEL, "SPECIFICATION Own PROPERTY Poked");
+    own.expect("verify m.tla", 0, PASSED);
+    own.expect("verify --crashes 1 m.tla", 0, PASSED);
+
+    // The environment can still hold a failure.
+    Project::new(&[("m.tla", MODEL), ("m.cfg", "INIT Start NEXT Steps")]).expect("verify m.tla", 1, "deadlock");
+}
+
+#[test]
+fn an_instance_need_not_substitute_added_variables() {
+    let outer = "---- MODULE outer ----\nVARIABLES calls, failures, poked, pc\nINSTANCE m\n====";
+    let project = Project::new(&[("m.tla", MODEL), ("outer.tla", outer)]);
+    project.expect("verify --as-tla outer.tla", 0, "declare `VARIABLE faultsEnded`");
+}
+
+#[test]
+fn a_property_that_mentions_crashes_does_not_check_them() {
+    project(MODEL, "INIT Init NEXT a PROPERTY Refines").expect("verify --crashes 1 m.tla", 1, "has no crashes");
+}
+
+#[test]
+fn only_the_authors_branches_are_vacuous() {
+    project(MODEL, "").expect("verify --crashes 1 m.tla", 0, "\n1 vacuity finding:");
+}
