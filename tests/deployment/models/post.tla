@@ -39,19 +39,18 @@ Inboxes == {0, 1}
     lossy = [n \in Inboxes |-> <<>>];
     durable = [n \in Inboxes |-> <<>>];
     losses = 0;
-    requests = 2;
 
-  process (writer \in Writers) == instance Writer(ref bounded[_], ref lossy[_], ref durable[_], ref requests)
+  process (writer \in Writers) == instance Writer(ref bounded[_], ref lossy[_], ref durable[_], 2)
     mapping bounded[_] via BoundedLink(2)
     mapping lossy[_] via LossyLink(ref losses)
     mapping durable[_] via DurableLink
-    mapping requests via Requests(0..300);
+    mapping @4 via Requests(0..300);
 
-  process (reader = 0) == instance Reader(ref bounded[_], ref lossy[_], ref durable[_], ref requests)
+  process (reader = 0) == instance Reader(ref bounded[_], ref lossy[_], ref durable[_], 2)
     mapping bounded[_] via BoundedLink(2)
     mapping lossy[_] via LossyLink(ref losses)
     mapping durable[_] via DurableLink
-    mapping requests via Requests(0..300);
+    mapping @4 via Requests(0..300);
 }
 *)
 ====

@@ -36,11 +36,12 @@ impl<K: Data, M: Data> MappingMacro for LinkEnd<K, M> {
     }
 }
 
-/// Returns the domain of a variable's `initial` value.
+/// Returns the domain of a variable's `initial` value. A set stands for that domain.
 pub(super) fn indices(initial: &Value) -> Vec<Value> {
     match initial {
         Value::Function(function) => function.keys().collect(),
         Value::Seq(sequence) => (1..).take(sequence.len()).map(Value::Int).collect(),
+        Value::Set(domain) => domain.iter().cloned().collect(),
         _ => Vec::new(),
     }
 }
@@ -86,7 +87,7 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         }
     }
 
-    /// Declares the inboxes of a link by its `initial` value, which a survey evaluates once for each link.
+    /// Declares the inboxes of a link by its `initial` value or that value's domain. A survey evaluates it once.
     pub fn inboxes<T: Data>(mut self, initial: impl FnOnce() -> Eval<T>) -> Self {
         if let Some(link) = self.link_plan().filter(|link| link.indices.is_none()) {
             link.indices = initial().ok().map(|initial| indices(&initial.to_value()));

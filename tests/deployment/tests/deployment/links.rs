@@ -239,7 +239,7 @@ async fn a_durable_message_that_fails_a_step_can_be_set_aside() -> Result<()> {
         post.send("ann", &[666, 201, 202]).await?;
         post.ask_for(201).await?;
 
-        let error = post.0.join().await.unwrap_err().to_string();
+        let error = timeout(LIMIT, post.0.join()).await?.unwrap_err().to_string();
         assert!(error.contains("`reader(0)` read the durable message 666 from `durable[0]`"), "{error}");
         let id = error.split_once("--set-aside ").context("the error has no remedy")?.1.trim_end_matches('`');
         post.0.shut_down().await?;

@@ -28,7 +28,7 @@ impl Emitter<'_> {
         }
     }
 
-    /// Generates the call that passes the link's initial value, whose indices are those of all inboxes.
+    /// Generates the call that declares the indices of all inboxes: the domain of the link's initial value.
     fn inboxes(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let global = slot.global?;
         let Initial::Value(initial) = &self.model.variable(global).initial else { return None };
@@ -36,9 +36,15 @@ impl Emitter<'_> {
             return None;
         }
 
-        let t = &self.types.variables[global.index()];
-        let rust_type = self.rust_type(t);
-        let value = self.owned(initial, t, &instance.scope);
+        // The domain alone makes for shorter code.
+        let (e, t) = match &initial.kind {
+            ExprKind::Function(bindings, _) if bindings.len() == 1 && bindings[0].names.len() == 1 => {
+                (&*bindings[0].set, self.type_of(&bindings[0].set))
+            }
+            _ => (initial, self.types.variables[global.index()].clone()),
+        };
+        let rust_type = self.rust_type(&t);
+        let value = self.owned(e, &t, &instance.scope);
         Some(quote!(inboxes::<#rust_type>(|| Ok(#value)).))
     }
 
