@@ -2,18 +2,20 @@
 
 #![warn(unnameable_types, unreachable_pub)]
 
+mod input;
+
 use std::path::{Path, PathBuf};
 
-use mpcal_build::{Compiled, Config, Error};
+use mpcal_build::{Compiled, Error};
 use proc_macro::TokenStream;
 use proc_macro2::TokenStream as Tokens;
 use quote::quote;
-use syn::parse::{Parse, ParseStream};
-use syn::LitStr;
+
+use crate::input::MacroInput;
 
 /// Compiles a Modular PlusCal model and expands to the same items that `mpcal_build::build` generates.
 ///
-/// The argument is a single string literal, which is one of:
+/// The first argument is a string literal, which is one of:
 ///
 /// * the source of a whole TLA+ module or of a bare `--mpcal` or `--algorithm` block:
 ///   `mpcal! { r#"--mpcal Counter { … }"# }`;
@@ -24,7 +26,17 @@ use syn::LitStr;
 /// model, or a module that shadows a built-in one, save the model again to trigger a rebuild. A build script detects
 /// such new files automatically.
 ///
-/// An error in the model becomes a compile error with the same diagnostic that `mpcal-build check` prints.
+/// An error in the model becomes a compile error with the same diagnostic that `mpcal-build check` prints. Warnings
+/// appear in cargo's output. They are not Rust lints, so `#![deny(warnings)]` does not affect them.
+///
+/// # Options
+///
+/// Options follow the string, separated by commas:
+///
+/// * `deny = "strict"` or `deny = ["always-fails", "untyped"]` turns warnings into errors, like
+///   [`Config::deny`](mpcal_build::Config::deny);
+/// * `specialize_operators = true` infers the types of each use of an operator separately, like
+///   [`Config::specialize_operators`](mpcal_build::Config::specialize_operators).
 ///
 /// # Examples
 ///
@@ -43,7 +55,7 @@ use syn::LitStr;
 ///           variables counter = 0;
 ///           process (worker \in 1..2) == instance Worker(ref counter, 3);
 ///         }
-///     "# }
+///     "#, deny = "strict" }
 /// }
 /// use mpcal_runtime::resource::Shared;
 /// let constants = std::sync::Arc::new(counter::Constants {});
@@ -62,31 +74,28 @@ pub fn mpcal(input: TokenStream) -> TokenStream {
         .into()
 }
 
-/// The macro's argument: a string literal, optionally followed by a semicolon.
-struct MacroInput(LitStr);
-
-impl Parse for MacroInput {
-    fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
-        let text = input.parse()?;
-        input.parse::<Option<syn::Token![;]>>()?;
-        Ok(Self(text))
-    }
-}
-
 impl MacroInput {
     fn expand(&self) -> Result<Tokens, Error> {
-        let text = self.0.value();
-        let mut config = Config::new();
-        config.in_macro(true);
+        let text = self.model.value();
         let directory = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).unwrap_or_default();
-        if ["--mpcal", "--algorithm", "--fair"].iter().any(|keyword| text.contains(keyword)) {
+
+        let is_inline = ["--mpcal", "--algorithm", "--fair"].iter().any(|keyword| text.contains(keyword));
+        let (compiled, file) = if is_inline {
             // Pad the model with blank lines so that line numbers in diagnostics match those of the Rust file.
-            let span = self.0.span().unwrap();
+            let span = self.model.span().unwrap();
             let text = format!("{}{text}", "\n".repeat(span.line().saturating_sub(1)));
-            return Ok(tokens(&config.compile_text(&span.file(), &text, Some(&directory))?, &[]));
+            (self.config.compile_text(&span.file(), &text, Some(&directory))?, None)
+        } else {
+            let path = directory.join(&text);
+            (self.config.compile_file(&path)?, Some(path))
+        };
+
+        // Stable Rust gives a macro no way to warn, but cargo shows and replays the compiler's standard error. The usual
+        // workaround, a use of a deprecated item, would fail the crates that deny warnings.
+        if !compiled.warnings.is_empty() {
+            eprintln!("{}\n", compiled.warnings.trim_end());
         }
-        let path = directory.join(&text);
-        Ok(tokens(&config.compile_file(&path)?, &[path]))
+        Ok(tokens(&compiled, file.as_slice()))
     }
 }
 

@@ -1,4 +1,6 @@
-//! Tests of `mpcal!` with a model that extends a built-in module, and with files that are not plain UTF-8.
+//! Tests of `mpcal!` with a built-in module, with files that are not plain UTF-8, and with warnings.
+
+mod warnings;
 
 mod inline {
     mpcal_macros::mpcal! { r#"
