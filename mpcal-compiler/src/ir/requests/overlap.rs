@@ -192,6 +192,10 @@ struct Progress {
     has_read: bool,
     /// `true` if the current step has tested a flag.
     is_guarded: bool,
+    /// `true` if the current step has passed a branch, so that it need not read a request.
+    has_alternative: bool,
+    /// `true` if the process left `earlier` unanswered to do nothing but wait at the same read again.
+    is_abandoned: bool,
 }
 
 struct PathSearch<'a> {
@@ -211,8 +215,9 @@ impl PathSearch<'_> {
             End::Goto(jump) => self.jump(body, jump, &paths),
             End::Call(procedure, ..) => self.enter(Some(*procedure), 0, &paths),
             End::Return => self.return_from(body, &paths),
-            End::If(condition, ..) => paths = self.guard(condition, paths),
-            End::Either(_) => {}
+            End::If(Expr { kind: ExprKind::Bool(_), .. }, ..) => {}
+            End::If(condition, ..) => paths = after_branch(self.guard(condition, paths)),
+            End::Either(_) => paths = after_branch(paths),
         }
 
         for inner in block.end.blocks() {
@@ -240,7 +245,9 @@ impl PathSearch<'_> {
     }
 
     fn enter(&mut self, body: Option<ProcedureId>, section: usize, paths: &BTreeSet<Progress>) {
-        let at_label = |path: &Progress| (body, section, Progress { has_read: false, is_guarded: false, ..*path });
+        let at_label = |path: &Progress| {
+            (body, section, Progress { has_read: false, is_guarded: false, has_alternative: false, ..*path })
+        };
         self.pending.extend(paths.iter().map(at_label));
     }
 
@@ -264,6 +271,7 @@ impl PathSearch<'_> {
 
             let arms = step.inner();
             if !arms.is_empty() {
+                paths = after_branch(paths);
                 paths = arms.into_iter().flat_map(|arm| self.steps(arm, paths.clone())).collect();
             }
         }
@@ -276,15 +284,21 @@ impl PathSearch<'_> {
 
         let uses_only_earlier = uses(path.earlier) && !uses(path.last) && !path.has_read;
         let is_surplus = path.is_last_answered && path.earlier.is_some();
-        if uses_only_earlier || is_surplus {
-            self.found.push(LateReply { span, is_certain: uses_only_earlier || origins.contains(&Origin::Element) });
+        let is_certain = uses_only_earlier || (is_surplus && origins.contains(&Origin::Element));
+        if is_certain || (is_surplus && !path.is_abandoned) {
+            self.found.push(LateReply { span, is_certain });
         }
         Progress { is_last_answered: true, ..path }
     }
 }
 
+fn after_branch(paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
+    paths.into_iter().map(|path| Progress { has_alternative: true, ..path }).collect()
+}
+
 fn after_read(path: Progress, request: BoundId) -> Progress {
     let unanswered = path.last.filter(|_| !path.is_last_answered).or(path.earlier);
     let earlier = unanswered.filter(|_| !path.is_guarded);
-    Progress { last: Some(request), is_last_answered: false, earlier, has_read: true, is_guarded: false }
+    let is_abandoned = earlier == Some(request) && !path.has_alternative;
+    Progress { last: Some(request), earlier, has_read: true, is_abandoned, ..Progress::default() }
 }
