@@ -61,6 +61,7 @@ pub struct RefinementTest<M: Model, T: MappingMacro> {
     rules: HistoryRules,
     cases: u64,
     is_never_full: bool,
+    has_guards: bool,
     max_accesses: usize,
     faults: Faults,
     auxiliary_nodes: Vec<AuxiliaryNode>,
@@ -107,6 +108,7 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             rules,
             cases: DEFAULT_CASE_COUNT,
             is_never_full: false,
+            has_guards: false,
             max_accesses: case::MAX_ACCESSES,
             faults,
             auxiliary_nodes: Vec::new(),
@@ -178,6 +180,17 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     pub fn with_crashes(mut self) -> Self {
         let Faults { power_losses, kills, .. } = case::faults();
         self.faults = Faults { power_losses, kills, ..self.faults };
+        self
+    }
+
+    /// Also lets critical sections reject some of the values that they read, as `await` does. Such a section may block
+    /// forever only if the mapping macro offers no value that it accepts.
+    ///
+    /// The model checker assumes this of a `read` block that has neither `hold()` nor `fault()`. If the test fails
+    /// because the resource keeps its answer, add `hold()` to the macro, and test it without this method.
+    #[must_use]
+    pub fn with_guards(mut self) -> Self {
+        self.has_guards = true;
         self
     }
 
@@ -277,7 +290,11 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         }
         let mut summary = RefinementSummary::default();
         for seed in 1..=self.cases {
-            let case = Case::random(seed, &mut environment, self.is_never_full, self.max_accesses);
+            let mut case = Case::random(seed, &mut environment, self.is_never_full, self.max_accesses);
+            if self.has_guards {
+                case.add_guards();
+            }
+
             match self.run_case(&case, &mut environment, &make()) {
                 CaseResult::Allowed { sections, faults } => {
                     summary.explained += 1;

@@ -136,6 +136,8 @@ pub use crate::engine::compiled::{Compiled, Sections as CompiledWorker};
 pub use crate::engine::excerpt::Excerpt;
 #[cfg(feature = "interpret")]
 pub use crate::engine::explanation::{Explanation, ExplanationStep};
+#[cfg(all(feature = "runtime", feature = "interpret"))]
+pub use crate::engine::interpreted::observer::progress::ProgressCheck;
 #[cfg(feature = "interpret")]
 pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, Interpreted};
 #[cfg(feature = "runtime")]

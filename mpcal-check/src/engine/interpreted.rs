@@ -15,7 +15,7 @@ mod diagnosis;
 mod distribution;
 mod engine;
 #[cfg(feature = "runtime")]
-mod observer;
+pub(crate) mod observer;
 mod predicate_cache;
 pub(crate) mod sections;
 mod setup;

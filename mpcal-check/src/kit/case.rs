@@ -6,7 +6,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use mpcal_runtime::{Access, MappingMacro};
 
-use crate::engine::compiled::environment::{Environment, MacroAccess};
+use crate::engine::compiled::environment::{Environment, Guard, MacroAccess};
 use mpcal_sim::simulation::Faults;
 
 /// The maximum number of critical sections per process in a test case.
@@ -43,12 +43,13 @@ pub(super) struct PlannedSection<T: MappingMacro> {
     /// `true` if the process gives up this critical section when the resource would block it. If `false`, the process
     /// waits.
     pub(super) is_nonblocking: bool,
+    /// The guard on each read.
+    pub(super) guard: Option<Guard>,
 }
 
 impl<T: MappingMacro> Clone for PlannedSection<T> {
     fn clone(&self) -> Self {
-        let Self { pause, accesses, aborted, is_nonblocking } = self;
-        Self { pause: *pause, accesses: accesses.clone(), aborted: aborted.clone(), is_nonblocking: *is_nonblocking }
+        Self { accesses: self.accesses.clone(), aborted: self.aborted.clone(), ..*self }
     }
 }
 
@@ -89,12 +90,20 @@ impl<T: MappingMacro> Case<T> {
             // Half of the sections start at once, and the others after a log-uniform delay between 4 ms and 4 s.
             let pause = if rng.bool() { 0.0 } else { 4.0 * 0.001_f64.powf(rng.f64()) };
             let pause = Duration::from_secs_f64(pause);
-            sections.push((n, PlannedSection { pause, accesses, aborted, is_nonblocking: rng.bool() }));
+            sections.push((n, PlannedSection { pause, accesses, aborted, is_nonblocking: rng.bool(), guard: None }));
         }
         if is_never_full {
             retain_accepted_writes(&mut sections, environment);
         }
         Self { seed, sections, faults: None }
+    }
+
+    /// Puts a guard on the reads of each critical section that waits.
+    pub(super) fn add_guards(&mut self) {
+        let mut rng = Rng::with_seed(self.seed);
+        for (_, section) in self.sections.iter_mut().filter(|(_, section)| !section.is_nonblocking) {
+            section.guard = Some(Guard(rng.u64(..)));
+        }
     }
 
     /// Returns a copy of this test case with something removed, for shrinking a failing case. `at` numbers the possible

@@ -41,6 +41,7 @@ impl<T: MappingMacro> HistoryRecorder<T> {
         let accesses = section.accesses.clone();
         self.history[process].push(ResourceEvent {
             accesses,
+            guard: section.guard,
             started: self.clock,
             ended: EventOutcome::BlockedForever,
         });
@@ -218,6 +219,9 @@ where
             return outcome.write(section, &(), (false, Seq::new()));
         }
         let reads = perform_accesses(resource, section, &planned.accesses)?;
+        if let Some(guard) = planned.guard {
+            reads.iter().try_for_each(|value| guard.admit(value))?;
+        }
         outcome.write(section, &(), (true, reads))
     }
 }
@@ -249,6 +253,9 @@ pub(super) fn format_history<T: MappingMacro>(ids: &[Value], history: &History<T
             EventOutcome::Committed(reads, at) => (reads.iter(), *at, ""),
             EventOutcome::Crashed => {
                 ([].iter(), event.started, "; the process crashed, so this may or may not have committed")
+            }
+            EventOutcome::BlockedForever if event.guard.is_some() => {
+                ([].iter(), usize::MAX, ", with a guard that rejects some values; this is blocked forever")
             }
             EventOutcome::BlockedForever => ([].iter(), usize::MAX, "; this is blocked forever"),
         };

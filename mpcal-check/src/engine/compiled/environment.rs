@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet};
 use std::sync::Arc;
 
 use fastrand::Rng;
-use mpcal_runtime::value::{EvalError, Value};
+use mpcal_runtime::value::{Data, EvalError, Value};
 use mpcal_runtime::{
     initial_states, record_accesses, Abort, Access, AccessRecorder, Archetype, MappingMacro, Model, Section, StepResult,
 };
@@ -34,10 +34,28 @@ const MAX_STATES: usize = 20_000;
 /// One read or write that a process makes on a variable that is mapped by the mapping macro `T`.
 pub(crate) type MacroAccess<T> = Access<<T as MappingMacro>::Index, <T as MappingMacro>::Write>;
 
+/// An `await` that rejects about a third of all values that a read can yield. The number selects them.
+#[derive(Clone, Copy)]
+pub(crate) struct Guard(pub(crate) u64);
+
+impl Guard {
+    /// Blocks the critical section if the guard rejects `value`.
+    pub(crate) fn admit(self, value: &impl Data) -> StepResult<()> {
+        let mix = |hash: u64, byte: u8| Rng::with_seed(hash ^ u64::from(byte)).u64(..);
+        let hash = value.to_value().to_string().bytes().fold(self.0, mix);
+        if hash.is_multiple_of(3) {
+            return Err(Abort::Retry);
+        }
+        Ok(())
+    }
+}
+
 /// The record of one critical section that a process ran on the resource under test: its reads and writes, its start
 /// time and its outcome.
 pub(crate) struct ResourceEvent<T: MappingMacro> {
     pub(crate) accesses: Vec<MacroAccess<T>>,
+    /// The guard on each read.
+    pub(crate) guard: Option<Guard>,
     /// The time at which the critical section started, on a logical clock that all processes share. The clock ticks
     /// whenever any critical section starts or ends.
     pub(crate) started: usize,
@@ -166,8 +184,7 @@ impl<T: MappingMacro> Environment<T> {
         let mut touched = BTreeSet::new();
         for (n, user) in self.users.iter().enumerate() {
             for access in &user.uses {
-                let event =
-                    ResourceEvent { accesses: vec![access.clone()], started: 0, ended: EventOutcome::BlockedForever };
+                let event = ResourceEvent::attempt(access.clone());
                 user.events.0.lock().0 = vec![event];
                 touched.extend(self.components.run(first + n, &row).0);
             }
@@ -211,8 +228,7 @@ impl<T: MappingMacro> Environment<T> {
         let mut row = self.starts[0].clone();
         let mut fits = Vec::new();
         for (n, access) in writes {
-            let event =
-                ResourceEvent { accesses: vec![access.clone()], started: 0, ended: EventOutcome::BlockedForever };
+            let event = ResourceEvent::attempt(access.clone());
             self.users[*n].events.0.lock().0 = vec![event];
             let place = self.components.variables.len() + first + n;
             let begin = row[place];
@@ -361,6 +377,11 @@ fn is_late(times: &[Vec<(usize, usize)>], cut: &[usize], user: usize) -> bool {
 }
 
 impl<T: MappingMacro> ResourceEvent<T> {
+    /// Returns a critical section with one access, whose read may yield any value.
+    fn attempt(access: MacroAccess<T>) -> Self {
+        Self { accesses: vec![access], guard: None, started: 0, ended: EventOutcome::BlockedForever }
+    }
+
     /// Returns the logical time at which this recorded critical section was seen to commit. Returns `usize::MAX` if the
     /// section was interrupted by a crash or blocked forever.
     fn end_time(&self) -> usize {
@@ -430,11 +451,11 @@ impl<T: MappingMacro> Archetype for ReplayProcess<T> {
                 Access::Read(index) => {
                     let found = self.resource.read(section, index)?;
                     if let Some(seen) = reads.next().filter(|seen| **seen != found) {
-                        let [found, seen] =
-                            [found, seen.clone()].map(|value| mpcal_runtime::value::Data::to_value(&value));
+                        let [found, seen] = [found, seen.clone()].map(|value| value.to_value());
                         mismatches.insert(format!("a read returned {seen}, but the macro yields {found}"));
                         return Err(Abort::Retry);
                     }
+                    event.guard.map_or(Ok(()), |guard| guard.admit(&found))?;
                 }
             }
         }

@@ -15,6 +15,7 @@
 
 mod ghost;
 mod link;
+pub(crate) mod progress;
 mod source;
 
 use std::collections::BTreeMap;
@@ -36,7 +37,8 @@ const MAX_VALUE_CHARS: usize = 400;
 
 impl Invariants for Interpreted {
     fn observer(&self) -> Box<dyn Observe> {
-        Box::new(self.simulated().and_then(Observer::new).unwrap_or_else(|why| panic!("{why}")))
+        let observer = self.simulated().and_then(Observer::new).and_then(Observer::with_predicates);
+        Box::new(observer.unwrap_or_else(|why| panic!("{why}")))
     }
 
     fn sections(&self) -> Vec<SectionSource> {
@@ -141,14 +143,10 @@ impl ObservedVariable {
 }
 
 impl Observer {
-    /// Creates an observer. Fails if the TLC configuration names no invariant or action property. Also fails if a
-    /// property cannot be evaluated on the states of generated code.
+    /// Creates an observer. Fails if a property cannot be evaluated on the states of generated code.
     fn new(model: &Interpreted) -> Result<Self, String> {
         let shared = model.shared.clone();
         model.check_compilable()?;
-        if shared.invariants.is_empty() && shared.steps.is_empty() {
-            return Err("the configuration names no invariant".to_owned());
-        }
         let states = shared.program.initial().map_err(|fault| describe_fault(&shared.sources, &fault))?;
         let state = states.into_iter().next().ok_or("the model has no initial state")?;
         let (mut hidden, mut ghosts) = (BTreeMap::new(), Ghosts::default());
@@ -181,6 +179,14 @@ impl Observer {
             effects: StepEffects::default(),
             upgraded: BTreeMap::new(),
         })
+    }
+
+    /// Fails if the TLC configuration names no invariant or action property.
+    fn with_predicates(self) -> Result<Self, String> {
+        if self.shared.invariants.is_empty() && self.shared.steps.is_empty() {
+            return Err("the configuration names no invariant".to_owned());
+        }
+        Ok(self)
     }
 
     /// Finds the process of the model that corresponds to an archetype instance running in the simulation, and returns
@@ -254,6 +260,27 @@ impl Observer {
             let merged = whole.and_then(|whole| Some(Value::function(function(value)?.merge(function(&whole)?))));
             variable.set(state, merged.unwrap_or_else(|| value.clone()));
         }
+    }
+
+    /// Merges the snapshots of the processes that have started on `node` since its last step.
+    fn apply_starts(&mut self, node: &str) {
+        let starting: Vec<_> = self.starting.extract_if(.., |_, (of, _)| of == node).collect();
+        starting.iter().for_each(|(n, (_, archetype))| self.update(*n, archetype));
+
+        if !starting.is_empty() {
+            self.ghosts.roll_back(node);
+        }
+        self.update_ghosts();
+    }
+
+    /// Merges the snapshot and the effects of a step of process `n`.
+    fn apply_step(&mut self, node: &str, n: usize, archetype: &Inspection) {
+        let StepEffects { accesses, unflushed, .. } = std::mem::take(&mut self.effects);
+        self.update(n, archetype);
+
+        let operations = accesses.into_iter().filter_map(|access| self.operation(n, access)).collect();
+        self.ghosts.apply(node, operations, unflushed);
+        self.update_ghosts();
     }
 
     /// Returns the `ref` parameters of process `n` that have a standard mapping macro.
@@ -402,21 +429,12 @@ impl Observe for Observer {
     }
 
     fn step(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
-        let StepEffects { accesses, unflushed, .. } = std::mem::take(&mut self.effects);
         let Some(n) = self.find(archetype)? else { return Ok(()) };
         let (shared, last) = (self.shared.clone(), self.state.clone());
         // The processes of a node restart together, so all of their snapshots are applied before the node's first step.
-        let starting: Vec<_> = self.starting.extract_if(.., |_, (of, _)| of == node).collect();
-        starting.iter().for_each(|(n, (_, archetype))| self.update(*n, archetype));
-        if !starting.is_empty() {
-            self.ghosts.roll_back(node);
-        }
-        self.update_ghosts();
+        self.apply_starts(node);
         let before = self.state.clone();
-        self.update(n, archetype);
-        let operations = accesses.into_iter().filter_map(|access| self.operation(n, access)).collect();
-        self.ghosts.apply(node, operations, unflushed);
-        self.update_ghosts();
+        self.apply_step(node, n, archetype);
         // Action properties apply to the step alone, not to a restart. A stuttering step satisfies them trivially.
         let steps = if before == self.state { &[][..] } else { &shared.steps };
         shared.invariants.iter().chain(steps).try_for_each(|index| self.check_predicate(*index, n, [&last, &before]))

@@ -13,6 +13,7 @@ mod opaque;
 mod opaque_compiler;
 mod opaque_renaming;
 mod opaque_values;
+mod progress;
 mod replication;
 mod selective_receive;
 mod shared_code;

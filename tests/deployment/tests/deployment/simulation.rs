@@ -12,7 +12,7 @@ use mpcal_runtime::standard::ClientHandle;
 use mpcal_runtime::value::{Data, Value};
 use tokio::time::sleep;
 
-mod branches {
+pub(crate) mod branches {
     mpcal_runtime::include_model!("branches");
 }
 
@@ -20,13 +20,13 @@ mod branches_next {
     mpcal_runtime::include_model!("branches_next");
 }
 
-mod patrol {
+pub(crate) mod patrol {
     mpcal_runtime::include_model!("patrol");
 }
 
 const SECOND: Duration = Duration::from_secs(1);
 
-fn interpreted(text: &str, configuration: &str) -> Interpreted {
+pub(crate) fn interpreted(text: &str, configuration: &str) -> Interpreted {
     let options = Options { configuration: Some(Source::new("model.cfg", configuration)), ..Options::default() };
     Interpreted::new(&Compilation::new(Source::new("model.tla", text), &|_| None, options)).unwrap()
 }
@@ -49,7 +49,7 @@ fn crashes() -> Faults {
 }
 
 /// Orders a payment from a branch of either version. Returns the branch's new balance, or `None` if it does not answer.
-async fn pay(cluster: &SimulatedCluster, from: i64, to: i64, amount: i64) -> Option<i64> {
+pub(crate) async fn pay(cluster: &SimulatedCluster, from: i64, to: i64, amount: i64) -> Option<i64> {
     async fn call<Order: Data>(client: ClientHandle<Order, i64>, order: Value) -> Option<i64> {
         client.call(Order::from_value(&order).unwrap(), SECOND / 4).await.ok()
     }

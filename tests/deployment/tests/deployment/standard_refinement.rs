@@ -87,6 +87,15 @@ fn reliable_mailboxes_refine_reliable_link() {
 }
 
 #[test]
+fn only_selective_mailboxes_refine_reliable_link_under_guards() {
+    let guarded = || test::<ReliableLinkOverReliable>(0).with_guards();
+    assert_passes(guarded().check_nodes(reliable));
+
+    let first_in_first_out = guarded().cases(200).try_nodes(|id| mailboxes(id, Delivery::Reliable));
+    assert_fails(first_in_first_out, "with a guard that rejects some values; this is blocked forever");
+}
+
+#[test]
 fn reliable_mailboxes_refine_bounded_link_until_it_is_full() {
     assert_passes(test::<BoundedLinkOverBounded>(0).never_full().check_nodes(reliable));
 }

@@ -84,6 +84,24 @@ impl Ghosts {
         self.variables.iter().map(|(variable, ghost)| (*variable, &ghost.value))
     }
 
+    /// Returns the other values that the links may have. Each differs from the link's value in one inbox.
+    pub(super) fn alternatives(&self) -> Vec<(ObservedVariable, Value)> {
+        let mut found = Vec::new();
+        for (variable, ghost) in &self.variables {
+            for (indices, explanations) in &ghost.explanations {
+                let (Ok(value), Value::Seq(indices)) = (&ghost.value, indices) else { continue };
+                let indices: Vec<_> = indices.iter().cloned().collect();
+
+                found.extend(explanations.iter().skip(1).filter_map(|explanation| {
+                    let mut whole = value.clone();
+                    entry(&mut whole, &indices).ok()?.clone_from(&explanation.inbox);
+                    Some((*variable, whole))
+                }));
+            }
+        }
+        found
+    }
+
     /// Applies the `operations` of a step on `node`, which a crash undoes if it loses one of the `unflushed` records.
     pub(super) fn apply(&mut self, node: &str, operations: Vec<Operation>, unflushed: Vec<LogPosition>) {
         let is_kept = !(operations.is_empty() || unflushed.is_empty() && self.journal.is_empty());
