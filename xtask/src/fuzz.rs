@@ -1,12 +1,17 @@
-//! `cargo xtask fuzz`: long-running differential fuzzing against TLC.
+//! `cargo xtask fuzz`: long-running differential fuzzing against TLC, and of generated nodes against their models.
+
+mod deployments;
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{ensure, Result};
 use clap::ValueEnum;
 
+pub(crate) use self::deployments::Deployments;
 use crate::repository::{cargo, run};
 use crate::tools;
+
+const MODELS_PER_MUTANT: u64 = 200;
 
 /// A kind of random input.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -21,6 +26,8 @@ pub(crate) enum Kind {
     Generated,
     /// Plain PlusCal algorithms; compares their states with and without this compiler
     Algorithms,
+    /// Models over the standard macros; compares the simulated runs of their nodes with the checked model
+    Deployments,
 }
 
 /// The arguments of `cargo xtask fuzz`.
@@ -38,26 +45,50 @@ pub(crate) struct Fuzz {
     /// The time limit for all kinds together
     #[arg(long, default_value_t = 10)]
     minutes: u64,
+    /// Check that `deployments` finds each mutant whose name or file contains one of these strings, within `--count`
+    /// models (200 by default)
+    #[arg(long, value_name = "NAME-PART", num_args = 0.., default_missing_value = "deployment:")]
+    #[arg(conflicts_with = "minutes")]
+    mutants: Option<Vec<String>>,
 }
 
 impl Fuzz {
-    /// Fuzzes each kind of input for an equal share of the time. Returns `Err` if any result differs from TLC's.
+    /// Fuzzes each kind of input for an equal share of the time. Returns `Err` if any result differs.
     pub(crate) fn run(&self) -> Result<()> {
         let kinds = if self.kinds.is_empty() { Kind::value_variants() } else { &self.kinds };
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        let (seed, count) = (self.seed.unwrap_or(now % 900_000), self.count.unwrap_or(u64::MAX));
-        let jar = tools::jar()?;
-        run(&mut cargo("build --quiet --locked --package mpcal-tests --bin fuzz"))?;
+        let seed = self.seed.unwrap_or(now % 900_000);
+        let count = self.count.unwrap_or(u64::MAX);
+
+        if let Some(parts) = &self.mutants {
+            ensure!(kinds == [Kind::Deployments], "`--mutants` applies only to `cargo xtask fuzz deployments`");
+
+            // A time limit could give a mutant models that the unchanged sources have not passed.
+            let model_count = self.count.unwrap_or(MODELS_PER_MUTANT);
+            return Deployments { seed, model_count, seconds: u64::MAX }.run_mutants(parts);
+        }
+
+        let jar = kinds.iter().any(|kind| *kind != Kind::Deployments).then(tools::jar).transpose()?;
+        if jar.is_some() {
+            run(&mut cargo("build --quiet --locked --package mpcal-tests --bin fuzz"))?;
+        }
+
         let end = Instant::now() + Duration::from_secs(60 * self.minutes);
         let mut failed = 0;
         for (n, kind) in kinds.iter().enumerate() {
-            let value = kind.to_possible_value().expect("no kind is hidden");
             let seconds = end.saturating_duration_since(Instant::now()).as_secs() / (kinds.len() - n) as u64;
-            let fuzz = "run --quiet --locked --package mpcal-tests --bin fuzz --";
-            let mut fuzz = cargo(&format!("{fuzz} {} {seed} {count} {seconds}", value.get_name()));
-            failed += usize::from(run(fuzz.env("TLA2TOOLS_JAR", &jar)).is_err());
+            let result = if *kind == Kind::Deployments {
+                Deployments { seed, model_count: count, seconds }.run()
+            } else {
+                let value = kind.to_possible_value().expect("no kind is hidden");
+                let fuzz = "run --quiet --locked --package mpcal-tests --bin fuzz --";
+                let mut fuzz = cargo(&format!("{fuzz} {} {seed} {count} {seconds}", value.get_name()));
+                run(fuzz.envs(jar.iter().map(|jar| ("TLA2TOOLS_JAR", jar))))
+            };
+            failed += usize::from(result.is_err());
         }
-        ensure!(failed == 0, "fuzzing failed for {failed} of the input kinds: the minimized inputs are in target/fuzz");
+
+        ensure!(failed == 0, "fuzzing failed for {failed} of the input kinds: the failing inputs are in target/fuzz");
         Ok(())
     }
 }

@@ -86,6 +86,9 @@ enum Task {
     ///
     /// The same seed always gives the same input. Failing inputs are written to target/fuzz. Together with the fix, add
     /// each one as a regression test to tests/fixtures or to the edge cases in tests/tests/compiler/expressions.rs.
+    ///
+    /// `cargo xtask fuzz deployments` needs no TLC. It checks that each simulated run of a random model's nodes is a
+    /// behaviour of the model, and is stuck only where the model can be stuck.
     Fuzz(fuzz::Fuzz),
     /// Run mutation tests: inject bugs into the compiler, runtime and checker one at a time, and check that a test
     /// fails

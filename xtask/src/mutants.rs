@@ -20,7 +20,7 @@ const LIST: &str = "xtask/mutants.toml";
 /// The directory for the copy of the sources. It is preserved between runs, so that the next run compiles little.
 const SOURCES: &str = "target/mutants/sources";
 /// The cargo target directory for the copy of the sources. It is also preserved between runs.
-const TARGET: &str = "target/mutants/target";
+pub(crate) const TARGET: &str = "target/mutants/target";
 
 /// The time limit for a test, in seconds. A mutant may make a test run forever.
 const LIMIT: u32 = 180;
@@ -60,7 +60,7 @@ struct Mutant {
 }
 
 /// The result of testing a mutant.
-enum MutantOutcome {
+pub(crate) enum MutantOutcome {
     /// A test detected the mutant. The string names the test.
     Killed(String),
     /// No test detected the mutant. The string is the reason from `mutants.toml`, if that is expected.
@@ -74,18 +74,7 @@ impl Mutants {
         let mutants = self.selected()?;
         copy_sources()?;
         check(&mutants)?;
-        let (mut outcomes, started) = (Vec::new(), Instant::now());
-        for (n, mutant) in mutants.iter().enumerate() {
-            let outcome = mutant.test().with_context(|| mutant.name.clone())?;
-            println!("{}/{} {}: {outcome}", n + 1, mutants.len(), mutant.name);
-            outcomes.push(outcome);
-        }
-        println!("\n{}\nin {} min", table(&mutants, &outcomes), started.elapsed().as_secs().div_ceil(60));
-        ensure!(
-            outcomes.iter().all(MutantOutcome::is_acceptable),
-            "a mutant survived or did not compile: add a test, or fix {LIST}"
-        );
-        Ok(())
+        test_each(&mutants, Mutant::build_and_test)
     }
 
     fn selected(&self) -> Result<Vec<Mutant>> {
@@ -96,6 +85,32 @@ impl Mutants {
         ensure!(!mutants.is_empty(), "no mutant in {LIST} has a name or file that contains any of {:?}", self.parts);
         Ok(mutants)
     }
+}
+
+/// Tests the mutants whose name or file contains one of `parts` with `test`, instead of with their own tests.
+pub(crate) fn run_with(parts: &[String], test: impl Fn() -> Result<MutantOutcome>) -> Result<()> {
+    let mutants = Mutants { parts: parts.to_vec() }.selected()?;
+    copy_sources()?;
+    mutants.iter().try_for_each(|mutant| mutant.mutated().map(drop))?;
+
+    println!("without a mutant:");
+    ensure!(matches!(test()?, MutantOutcome::Survived(_)), "the test does not pass without a mutant");
+    test_each(&mutants, |_| test())
+}
+
+fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>) -> Result<()> {
+    let (mut outcomes, started) = (Vec::new(), Instant::now());
+    for (n, mutant) in mutants.iter().enumerate() {
+        let outcome = mutant.test(&test).with_context(|| mutant.name.clone())?;
+        println!("{}/{} {}: {outcome}", n + 1, mutants.len(), mutant.name);
+        outcomes.push(outcome);
+    }
+    println!("\n{}\nin {} min", table(mutants, &outcomes), started.elapsed().as_secs().div_ceil(60));
+    ensure!(
+        outcomes.iter().all(MutantOutcome::is_acceptable),
+        "a mutant survived or did not compile: add a test, or fix {LIST}"
+    );
+    Ok(())
 }
 
 /// Checks that every mutation applies and that every test passes on the unmodified sources, so that a mistake in the
@@ -130,11 +145,11 @@ impl Mutant {
     }
 
     /// Applies the mutation to the copy of the sources, runs the test, and restores the file.
-    fn test(&self) -> Result<MutantOutcome> {
+    fn test(&self, test: impl Fn(&Self) -> Result<MutantOutcome>) -> Result<MutantOutcome> {
         let path = root().join(SOURCES).join(&self.file);
         let (text, mutated) = self.mutated()?;
         fs::write(&path, mutated)?;
-        let outcome = self.build_and_test();
+        let outcome = test(self);
         fs::write(&path, text)?;
         outcome
     }
@@ -198,8 +213,13 @@ fn cargo_test(arguments: &str, seeds: Option<u32>) -> Command {
     if let Some(seeds) = seeds {
         test.env("MPCAL_SIMULATIONS", seeds.to_string()).env("MPCAL_SHRINKING", "0");
     }
-    test.current_dir(root().join(SOURCES)).env("CARGO_TARGET_DIR", root().join(TARGET));
+    in_copy(&mut test);
     test
+}
+
+/// Makes a cargo command work on the copy of the sources.
+pub(crate) fn in_copy(cargo: &mut Command) -> &mut Command {
+    cargo.current_dir(root().join(SOURCES)).env("CARGO_TARGET_DIR", root().join(TARGET))
 }
 
 struct CapturedOutput {

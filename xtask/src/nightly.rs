@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{bail, ensure, Context, Result};
 
+use crate::fuzz::Deployments;
 use crate::repository::{cargo, root};
 use crate::{ci, compat, install, test};
 
@@ -47,6 +48,9 @@ const RANDOMIZED: [&str; 3] = [
 
 /// The distance between the first seeds of two rounds, which exceeds the number of seeds that any test uses in one.
 const SEEDS_PER_ROUND: u64 = 10_000;
+
+/// The number of models for the deployment fuzzer, which gets at most a quarter of the remaining time.
+const FUZZED_MODELS: u64 = 1000;
 
 /// The exit code of `timeout` when the time limit has expired.
 const TIMED_OUT: i32 = 124;
@@ -90,6 +94,10 @@ impl Nightly {
             ci::check(&[ci::Step::Light])?;
             ci::workspace_docs()?;
             install::check(&[])?;
+
+            println!("== generated deployments");
+            let seconds = deadline.saturating_duration_since(Instant::now()).as_secs() / 4;
+            Deployments { seed: first_seed, model_count: FUZZED_MODELS, seconds }.run()?;
         }
         for round in 0.. {
             let seed = first_seed.wrapping_add(round * SEEDS_PER_ROUND);

@@ -1,0 +1,103 @@
+//! The fuzzer's main loop: generates batches of models, runs them, and prints the progress and the totals.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use anyhow::{ensure, Context, Result};
+
+use crate::batch::{self, BatchRunner};
+use crate::generate::generate;
+use crate::tally::{Record, Tally, DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, WARNINGS};
+
+const MODELS_PER_BATCH: u64 = 25;
+
+/// The warnings that report a difference between a model and its nodes. No other warning excuses one.
+const REPORTS: [&str; 3] = ["answer-in-one-step", "computed-inbox", "link-across-crash"];
+
+/// The settings of the fuzzer.
+pub struct Campaign {
+    /// The seed of the first model. The others have the following seeds.
+    pub first_seed: u64,
+    /// The most models to test.
+    pub model_count: u64,
+    /// The time after which no further batch starts.
+    pub time_limit: Duration,
+    /// `true` to stop after the first batch with an unreported difference.
+    pub fails_fast: bool,
+}
+
+/// Runs the fuzzer, and returns the number of deployments with an unreported difference.
+///
+/// # Errors
+/// Fails if a batch cannot be built or run, or if there is no difference but some model could not be judged.
+pub fn fuzz(campaign: &Campaign) -> Result<u64> {
+    let started = Instant::now();
+    let mut runner = BatchRunner::new()?;
+    let mut tally = Tally::default();
+    println!("deployments from seed {}; reports go to {}", campaign.first_seed, runner.reports.display());
+
+    let end = campaign.first_seed.saturating_add(campaign.model_count);
+    for first in (campaign.first_seed..end).step_by(MODELS_PER_BATCH as usize) {
+        let seeds = first..end.min(first.saturating_add(MODELS_PER_BATCH));
+        test_batch(seeds.clone(), &mut runner, &mut tally).with_context(|| format!("seeds {seeds:?}"))?;
+
+        let totals = [MODELS, DEPLOYMENTS, RUNS, DIFFERENCES].map(|group| format!("{} {group}", tally.total(group)));
+        println!("{:5} s  {}", started.elapsed().as_secs(), totals.join(", "));
+        if started.elapsed() >= campaign.time_limit || campaign.fails_fast && tally.total(DIFFERENCES) > 0 {
+            break;
+        }
+    }
+
+    print!("\n{tally}");
+    ensure!(tally.total(DIFFERENCES) > 0 || tally.total(ERRORS) == 0, "some models could not be judged");
+    Ok(tally.total(DIFFERENCES))
+}
+
+fn test_batch(seeds: Range<u64>, runner: &mut BatchRunner, tally: &mut Tally) -> Result<()> {
+    let mut modules = Vec::new();
+    let mut warned = BTreeSet::new();
+    let mut reported = BTreeSet::new();
+    for seed in seeds {
+        // Production uses more jobs than the configuration from which its code was generated.
+        let model = generate(seed);
+        let compilation = model.compile(1);
+        let Some(rust) = compilation.rust() else {
+            println!("seed {seed} does not compile:\n{}", compilation.report(false));
+            tally.add(ERRORS, "not compiled");
+            continue;
+        };
+        modules.push((seed, rust.to_owned()));
+
+        let codes: BTreeSet<_> = compilation.diagnostics().iter().map(|diagnostic| diagnostic.code).collect();
+        warned.extend((!codes.is_empty()).then_some(seed));
+        reported.extend(REPORTS.iter().any(|code| codes.contains(code)).then_some(seed));
+
+        tally.add(MODELS, warning_status(!codes.is_empty()));
+        codes.iter().for_each(|code| tally.add(WARNINGS, code));
+        model.macros().iter().for_each(|name| tally.add(MACROS, name));
+    }
+
+    for line in batch::run(&runner.compile(&modules)?)?.lines() {
+        let Record { seed, group, name, detail } =
+            Record::parse(line).with_context(|| format!("unexpected output `{line}`"))?;
+        match group {
+            DEPLOYMENTS => tally.add(group, &format!("{name}, {}", warning_status(warned.contains(&seed)))),
+            DIFFERENCES if reported.contains(&seed) => tally.add(REPORTED, name),
+            DIFFERENCES | ERRORS => {
+                println!("seed {seed}: {name}: {detail}");
+                tally.add(group, name);
+            }
+            _ => tally.add(group, name),
+        }
+    }
+    Ok(())
+}
+
+fn warning_status(has_warning: bool) -> &'static str {
+    if has_warning {
+        "with a warning"
+    } else {
+        "without a warning"
+    }
+}
