@@ -171,9 +171,11 @@ impl ModelContext {
         let seen = self.seen(row);
         let Ok(value) = self.program.value(view, &seen) else { return self.exact_fingerprint(state, images) };
 
-        // The variables of environment steps come last. A view without them would hide those steps.
-        let own_count = seen.globals.len() - self.program.environment_variables().count();
-        Fingerprint::of_value(&(value, &seen.globals[own_count..]))
+        // A view without the variables of environment steps would hide those steps.
+        let position = |added: &str| self.program.globals().position(|name| name == added);
+        let added: Vec<_> =
+            self.program.environment_variables().filter_map(position).map(|at| seen.globals[at]).collect();
+        Fingerprint::of_value(&(value, added))
     }
 
     /// Returns the fingerprint of `state` without regard to `VIEW` and `SYMMETRY`.

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 
 use self::slot::Slot;
 use super::builder::Builder;
-use super::rejection::{may_postpone, read_sites, ReadSite};
+use super::rejection::{may_miss, may_postpone, read_sites, ReadSite};
 use super::resources::{Resource, ResourceId, Resources};
 use super::slice;
 use crate::base::operators::Op;
@@ -33,16 +33,19 @@ impl<'r> HeldAnswers<'r> {
     /// Returns one environment step for each read of `block` whose answer may be rejected.
     pub(super) fn hold_steps(&mut self, builder: &mut Builder<'_>, block: &Block, label: Symbol) -> Vec<Vec<Step>> {
         let mut steps = Vec::new();
-        for site in read_sites(builder.model, self.resources, block) {
+        let sites = read_sites(builder.model, self.resources, block);
+        for site in &sites {
             let mut rejected = self.resources.mapped(site.parameter);
             rejected.retain(|resource| {
                 site.may_reject(builder.model, self.resources, *resource, label)
                     || may_postpone(builder.model, self.resources, block, *resource, label)
+                    || (resource.is_timer(builder.model)
+                        && may_miss(builder.model, self.resources, site, &sites, label))
             });
 
             if !rejected.is_empty() {
                 builder.span = site.span;
-                steps.push(self.hold_step(builder, &site, &rejected));
+                steps.push(self.hold_step(builder, site, &rejected));
             }
         }
         steps

@@ -32,6 +32,8 @@ pub(super) struct Outcome {
     pub(super) rejects: bool,
     /// The jump at the end of each path that may commit, or `None` for a call or a return.
     pub(super) jumps: Vec<Option<Jump>>,
+    /// The names in the conditions that mention the answer, but that it does not decide.
+    undecided: Vec<BoundId>,
 }
 
 /// Splits the `read` block of `resource` at each `hold()`.
@@ -146,7 +148,8 @@ impl Flow<'_> {
                 self.outcome.rejects |= is_dependent && self.resources.blocking(*parameter, true).iter().any(depends);
             }
             Step::If(condition, then, otherwise) => {
-                return self.arms(self.possible_arms(condition, then, otherwise), is_dependent);
+                let arms = self.possible_arms(condition, then, otherwise);
+                return self.arms(arms, is_dependent);
             }
             Step::Either(arms) => return self.arms(arms.iter().collect(), is_dependent),
             Step::Assign { .. } | Step::AssignMapped { .. } | Step::Yield(_) | Step::Assert(_) | Step::Print(_) => {}
@@ -163,11 +166,25 @@ impl Flow<'_> {
         may_pass
     }
 
-    fn possible_arms<T>(&self, condition: &Expr, then: T, otherwise: T) -> Vec<T> {
+    fn possible_arms<T>(&mut self, condition: &Expr, then: T, otherwise: T) -> Vec<T> {
         match self.truth(condition) {
             Some(true) => vec![then],
             Some(false) => vec![otherwise],
-            None => vec![then, otherwise],
+            None => {
+                if condition
+                    .any(&mut |e| matches!(e.kind, ExprKind::Bound(bound) if self.constants.contains_key(&bound)))
+                {
+                    condition.any(&mut |e| {
+                        self.outcome.undecided.extend(if let ExprKind::Bound(bound) = e.kind {
+                            Some(bound)
+                        } else {
+                            None
+                        });
+                        false
+                    });
+                }
+                vec![then, otherwise]
+            }
         }
     }
 
@@ -222,6 +239,24 @@ pub(super) fn may_postpone(
 
     let restarts = split_block(block, &|step| matches!(step, Step::Write { parameter, .. } if is_own(*parameter)));
     restarts.iter().any(|(split, end)| may_stay(end, label) && !split.before.iter().chain(&split.after).any(has_effect))
+}
+
+/// Returns `true` if a polling step tests the timer of `site` together with another one, as in `if (one /\ other)`.
+///
+/// Each poll restarts a timer that has fired, so real timers need never be seen to fire together.
+pub(super) fn may_miss(
+    model: &Model,
+    resources: &Resources,
+    site: &ReadSite<'_>,
+    sites: &[ReadSite<'_>],
+    label: Symbol,
+) -> bool {
+    let is_timer = |site: &ReadSite<'_>| resources.mapped(site.parameter).iter().any(|own| own.is_timer(model));
+    let outcome = site.outcome(model, resources, Some(true));
+    let is_partner =
+        |other: &ReadSite<'_>| other.bound != site.bound && is_timer(other) && outcome.undecided.contains(&other.bound);
+
+    outcome.jumps.contains(&Some(Jump::Label(label))) && sites.iter().any(is_partner)
 }
 
 fn may_stay(end: &End, label: Symbol) -> bool {

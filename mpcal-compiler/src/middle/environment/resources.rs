@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use crate::ir::normal::{End, Normal, Step};
+use crate::ir::normal::{End, MappingBody, Normal, Step};
 use crate::ir::resolved::{Argument, ExprKind, MappingMacroId, Model, Standard, VariableId};
 
 /// A variable behind a mapping macro.
@@ -37,6 +37,8 @@ pub(super) struct Resources {
     arguments: HashMap<VariableId, BTreeSet<(VariableId, Option<MappingMacroId>)>>,
     /// The blocks that may block, each as its macro and `true` for `write`.
     blocking: HashSet<(MappingMacroId, bool)>,
+    /// The variables that each mapping macro reads besides `$variable`.
+    inputs: Vec<Vec<VariableId>>,
 }
 
 impl Resources {
@@ -77,7 +79,8 @@ impl Resources {
                 blocking.extend(may_block(&body.write).then_some((id, true)));
             }
         }
-        Self { arguments, blocking }
+
+        Self { arguments, blocking, inputs: normal.mapping_macros.iter().map(inputs_of).collect() }
     }
 
     /// Returns the mapped variables that `parameter` can stand for.
@@ -92,12 +95,29 @@ impl Resources {
         arguments.map(|(variable, _)| *variable).chain([parameter])
     }
 
+    /// Returns the variables that the mapping macros of `parameter` read, directly or through their arguments.
+    pub(super) fn inputs(&self, parameter: VariableId) -> impl Iterator<Item = VariableId> + '_ {
+        self.mapped(parameter).into_iter().flat_map(|resource| self.inputs[resource.mapping.index()].iter().copied())
+    }
+
     /// Returns the resources at which a read or a write of `parameter` may block.
     pub(super) fn blocking(&self, parameter: VariableId, is_write: bool) -> Vec<Resource> {
         let mut mapped = self.mapped(parameter);
         mapped.retain(|resource| self.blocking.contains(&(resource.mapping, is_write)));
         mapped
     }
+}
+
+fn inputs_of(body: &MappingBody) -> Vec<VariableId> {
+    let mut inputs = Vec::new();
+    for step in body.steps() {
+        step.each(&mut |step| {
+            if let Step::Read { parameter, .. } = step {
+                inputs.push(*parameter);
+            }
+        });
+    }
+    inputs
 }
 
 /// Returns `false` if some path through a block of a mapping macro is enabled in every state.

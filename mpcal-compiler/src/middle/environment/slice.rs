@@ -30,6 +30,9 @@ impl Taint {
         if let Step::Read { parameter, .. } = step {
             is_reached |= resources.variables(*parameter).any(|variable| self.variables.contains(&variable));
         }
+        if let Step::Read { parameter, .. } | Step::Write { parameter, .. } = step {
+            is_reached |= resources.inputs(*parameter).any(|variable| self.variables.contains(&variable));
+        }
         is_reached
     }
 
