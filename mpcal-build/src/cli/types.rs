@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use mpcal_compiler::Compilation;
+
 use super::files::print;
 use super::{report, Exit, MessageFormat};
 use crate::Config;
@@ -23,12 +25,18 @@ pub(super) struct Types {
     files: Vec<PathBuf>,
 }
 
+/// Returns the number of records and enums that a model's Rust module defines.
+fn type_count(compilation: &Compilation) -> usize {
+    compilation.typed().map_or(0, |typed| typed.types.records.len() + typed.types.enums.len())
+}
+
 impl Types {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let print_types = |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
             Ok(compilation) => {
                 let listing = compilation.types().unwrap_or_default();
-                if compilation.with_specialized_operators(true).types().is_some_and(|other| other != listing) {
+                let shared_count = type_count(&compilation);
+                if type_count(&compilation.with_specialized_operators(true)) > shared_count {
                     report::note(format, MERGED_TYPES);
                 }
                 print(&listing, format).err().unwrap_or(Exit::Success)

@@ -10,6 +10,7 @@
 //! call. TLC then searches for a behaviour that takes all recorded steps.
 
 mod compat;
+mod request_ids;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
 pub use self::compat::Following;
@@ -28,7 +29,7 @@ use crate::ir::trees::Trees;
 ///
 /// The operators read the trace from `Recorded`, which must be defined separately. It maps each process to its sequence
 /// of recorded steps. Each step has the form `[label |-> …, accesses |-> <<[parameter |-> …, write |-> …, index |-> …,
-/// value |-> …], …>>]`.
+/// value |-> …], …>>]`. The read of a record with an integer `requestId` also has the field `numbered`.
 ///
 /// A process may take any step once it has taken all its recorded steps, or if it recorded none.
 pub const DEFINITIONS: &str = "\
@@ -46,6 +47,20 @@ RecordedHas(rest, parameter, write, index, value) ==
                /\\ Head(rest.accesses).write = write
                /\\ Head(rest.accesses).index = index
                /\\ Head(rest.accesses).value = value
+RecordedIds(recordedAll, recordedRead) ==
+  {recordedAll[recordedAt].value.requestId : recordedAt \\in {recordedAt \\in DOMAIN recordedAll :
+     /\\ recordedAll[recordedAt].parameter = recordedRead.parameter
+     /\\ recordedAll[recordedAt].index = recordedRead.index
+     /\\ \"numbered\" \\in DOMAIN recordedAll[recordedAt]}}
+RecordedRequests(taken, process, rest, recordedCounts, recordedSet) ==
+  IF rest.accesses = <<>> \\/ \"numbered\" \\notin DOMAIN Head(rest.accesses) THEN recordedSet
+  ELSE LET recordedId == Head(rest.accesses).value.requestId IN
+       IF recordedCounts /\\ \\E recordedStep \\in 1..taken[process] :
+            recordedId \\in RecordedIds(Recorded[process][recordedStep].accesses, Head(rest.accesses))
+       THEN {}
+       ELSE {IF \"requestId\" \\in DOMAIN recordedChoice /\\ (recordedCounts \\/ recordedChoice.requestId = 0)
+             THEN [recordedChoice EXCEPT !.requestId = recordedId] ELSE recordedChoice
+             : recordedChoice \\in recordedSet}
 RecordedRest(rest) == IF rest.free THEN rest ELSE [rest EXCEPT !.accesses = Tail(@)]
 RecordedTaken(taken, process) ==
   IF RecordedIsFree(taken, process) THEN taken ELSE [taken EXCEPT ![process] = @ + 1]
@@ -118,6 +133,8 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
         TraceInstrumenter { span, taken: VariableId(0), rest: VariableId(0), mapped: Vec::new(), model };
     instrumenter.taken = instrumenter.variable("recordedTaken", "RecordedStart");
     instrumenter.rest = instrumenter.variable("recordedRest", "RecordedNothing");
+    instrumenter.renumber_requests(normal);
+
     let mut mapped = HashSet::new();
     for (n, body) in (0..).zip(&mut normal.archetypes) {
         instrumenter.mapped = instrumenter.mapped_parameters(ArchetypeId(n));

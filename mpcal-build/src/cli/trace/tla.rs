@@ -1,11 +1,13 @@
 //! `mpcal-build trace tla`: exports a trace validation problem as a TLA+ module and a configuration, so that TLC can
 //! check it independently of this tool's checker.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use mpcal_check::trace::{ProcessLog, Recording};
+use mpcal_check::trace::{ProcessLog, Recording, Step};
 use mpcal_compiler::recorded::{TraceSpecification, DEFINITIONS, UNEXPLAINED};
+use mpcal_values::steps::Access;
 use mpcal_values::{opaque, Str, Value};
 
 use super::super::{report, Exit, MessageFormat};
@@ -50,7 +52,7 @@ impl Tla {
         if steps().any(|step| step.starts_again) {
             return Err(fail("the logs contain a process that crashed and restarted, which `trace tla` does not support; use `trace check`", None));
         }
-        if steps().flat_map(mpcal_check::trace::Step::accesses).any(|access| access.value.is_none()) {
+        if steps().flat_map(Step::accesses).any(|access| access.value.is_none()) {
             return Err(fail(
                 "the logs omit a value that was too large to record, but TLC needs every value; use `trace check`",
                 None,
@@ -86,7 +88,8 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
     let (translation, after) = rest.split_once(END)?;
     let (end, after) = after.split_once('\n')?;
     let ids: Vec<_> = recording.processes.iter().map(|process| process.id.to_string()).collect();
-    let steps: Vec<_> = recording.processes.iter().map(|process| steps(process, following)).collect();
+    let request_ids = short_request_ids(recording);
+    let steps: Vec<_> = recording.processes.iter().map(|process| steps(process, following, &request_ids)).collect();
     let (ids, steps) = (ids.join(", "), steps.join("\n    [] "));
     let recorded = format!("Recorded ==\n  [process \\in {{{ids}}} |->\n    CASE {steps}]\n");
     Some(format!("{before}{recorded}{DEFINITIONS}\n{BEGIN}{translation}{END}{end}\n\n{UNEXPLAINED}{after}"))
@@ -97,7 +100,7 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
 /// All writes are included, but a read is included only if it goes through a mapping macro. The recorded reads of other
 /// variables need not match the model's reads: the generated code may read such a variable once where the model reads
 /// it twice.
-fn steps(process: &ProcessLog, following: &TraceSpecification) -> String {
+fn steps(process: &ProcessLog, following: &TraceSpecification, request_ids: &RequestIds) -> String {
     let is_mapped = |parameter: &str| following.mapped.contains(&(process.archetype.clone(), parameter.to_owned()));
     let string = |text: &str| Value::Str(Str::from(text));
     let steps = process.steps.iter().map(|step| {
@@ -105,10 +108,11 @@ fn steps(process: &ProcessLog, following: &TraceSpecification) -> String {
         let accesses = accesses.iter().filter(|access| access.is_write || is_mapped(&access.parameter));
         let accesses = accesses.map(|access| {
             let is_write = if access.is_write { "TRUE" } else { "FALSE" };
-            let index = opaque_as_strings(&access.index);
-            let value = access.value.as_ref().map(|value| opaque_as_strings(value).to_string()).unwrap_or_default();
+            let index = for_tlc(&access.index, request_ids);
+            let value = access.value.as_ref().map(|value| for_tlc(value, request_ids).to_string()).unwrap_or_default();
+            let numbered = if request_id(access).is_some() { ", numbered |-> TRUE" } else { "" };
             format!(
-                "[parameter |-> {}, write |-> {is_write}, index |-> {index}, value |-> {value}]",
+                "[parameter |-> {}, write |-> {is_write}, index |-> {index}, value |-> {value}{numbered}]",
                 string(&access.parameter)
             )
         });
@@ -123,7 +127,7 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
     let extend = |line: &str| {
         let (name, samples) = line.strip_suffix('}')?.split_once(" = {")?;
         let own = values.iter().filter(|value| opaque::set_of(value) == Some(name.trim()));
-        let own = own.map(|value| opaque_as_strings(value).to_string());
+        let own = own.map(|value| for_tlc(value, &RequestIds::new()).to_string());
         let all: Vec<_> =
             Some(samples.to_owned()).filter(|samples| !samples.is_empty()).into_iter().chain(own).collect();
         Some(format!("{name} = {{{}}}", all.join(", ")))
@@ -131,15 +135,36 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
     constants.lines().map(|line| extend(line).unwrap_or_else(|| line.to_owned()) + "\n").collect()
 }
 
-/// Replaces each opaque value inside `value` by its name as a string, because TLA+ has no literal for a model value.
-fn opaque_as_strings(value: &Value) -> Value {
+/// The replacement of each request id that exceeds TLC's 32-bit integers.
+type RequestIds = BTreeMap<i64, i64>;
+
+fn request_id(access: &Access) -> Option<i64> {
+    let Ok(Value::Int(id)) = access.value.as_ref()?.field("requestId") else { return None };
+    (!access.is_write).then_some(*id)
+}
+
+/// Maps the request ids that are too large for TLC to its largest unused integers, in the same order.
+fn short_request_ids(recording: &Recording) -> RequestIds {
+    let steps = recording.processes.iter().flat_map(|process| &process.steps);
+    let ids: BTreeSet<_> = steps.flat_map(Step::accesses).filter_map(|access| request_id(&access)).collect();
+
+    let max = i64::from(i32::MAX);
+    let unused = (0..=max).rev().filter(|id| !ids.contains(id));
+    ids.range(max + 1..).rev().copied().zip(unused).collect()
+}
+
+/// Replaces the large request ids inside `value`. An opaque value becomes its name as a string, because TLA+ has no
+/// literal for a model value.
+fn for_tlc(value: &Value, request_ids: &RequestIds) -> Value {
+    let convert = |part: &Value| for_tlc(part, request_ids);
     match value {
         Value::Model(name) if opaque::set_of(value).is_some() => Value::Str(name.clone()),
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => value.clone(),
-        Value::Set(elements) => Value::Set(elements.iter().map(opaque_as_strings).collect()),
-        Value::Seq(items) => Value::Seq(items.iter().map(opaque_as_strings).collect()),
-        Value::Function(entries) => Value::function(
-            entries.iter().map(|(key, entry)| (opaque_as_strings(&key), opaque_as_strings(entry))).collect(),
-        ),
+        Value::Int(number) => Value::Int(*request_ids.get(number).unwrap_or(number)),
+        Value::Bool(_) | Value::Str(_) | Value::Model(_) => value.clone(),
+        Value::Set(elements) => Value::Set(elements.iter().map(convert).collect()),
+        Value::Seq(items) => Value::Seq(items.iter().map(convert).collect()),
+        Value::Function(entries) => {
+            Value::function(entries.iter().map(|(key, entry)| (convert(&key), convert(entry))).collect())
+        }
     }
 }

@@ -43,7 +43,9 @@ impl<'t> Conflicts<'t> {
         if a == b || depth == 0 {
             return false;
         }
-        if nominal_type(a) != nominal_type(b) && self.is_declared(a) && self.is_declared(b) {
+
+        let is_same_kind = matches!(a, Type::Record(_)) == matches!(b, Type::Record(_));
+        if is_same_kind && nominal_type(a) != nominal_type(b) && self.is_declared(a) && self.is_declared(b) {
             return true;
         }
 
