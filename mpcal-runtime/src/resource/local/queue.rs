@@ -211,6 +211,11 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         self.state.lock().last.get(&sender).copied().unwrap_or(0)
     }
 
+    /// Returns the number of messages that have ever been consumed.
+    pub(in crate::resource) fn taken_count(&self) -> u64 {
+        self.state.lock().taken
+    }
+
     /// Announces that the queue now holds `length` messages. Updates the length metric, and wakes the critical sections
     /// and async tasks that wait for a message or for space.
     fn changed(&self, length: usize) {

@@ -1,8 +1,10 @@
 //! An output channel that a missing reader cannot block.
 //!
 //! A full channel holds its writer back while the reader makes progress. If the reader stalls, the channel logs a
-//! warning and grows instead, and beyond a second limit it drops its oldest values.
+//! warning and grows instead. At a second limit, it drops its oldest values if nothing has ever read it, and otherwise
+//! holds the writer back again.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,6 +39,7 @@ struct BacklogState<T> {
     queue: Arc<Queue<T>>,
     capacity: usize,
     is_stalled: Shared<bool>,
+    dropped_count: AtomicU64,
     /// Wakes the watchdog when a write finds the channel full.
     full: Notify,
 }
@@ -57,6 +60,7 @@ impl<T: Data> Backlog<T> {
             queue: output.0.clone(),
             capacity: capacity.max(1),
             is_stalled: Shared::new(false),
+            dropped_count: AtomicU64::new(0),
             full: Notify::new(),
         });
 
@@ -71,20 +75,45 @@ impl<T: Data> BacklogState<T> {
         usize::try_from(self.queue.length(&mut QueueStaging::default())).unwrap_or(0)
     }
 
+    /// Returns the number of values that a stalled channel keeps.
+    fn limit(&self) -> usize {
+        self.capacity.saturating_add(OVERFLOW)
+    }
+
+    /// Returns `true` if the application has received a value.
+    fn has_reader(&self) -> bool {
+        self.queue.taken_count() > self.dropped_count.load(Ordering::SeqCst)
+    }
+
+    /// Drops the values beyond the limit, unless the channel has a reader.
+    fn trim(&self) {
+        while self.length() > self.limit() && !self.has_reader() {
+            // Count first, so that a writer never mistakes this receive for a reader.
+            self.dropped_count.fetch_add(1, Ordering::SeqCst);
+            if self.queue.try_take().is_none() {
+                self.dropped_count.fetch_sub(1, Ordering::SeqCst);
+                return;
+            }
+        }
+    }
+
     /// Detects a stalled reader, and bounds the channel while the stall lasts.
     async fn watch(self: Arc<Self>, name: String) {
-        let limit = self.capacity.saturating_add(OVERFLOW);
+        let limit = self.limit();
         loop {
             self.full.notified().await;
             if self.is_stalled.load() {
-                while self.length() > limit && self.queue.try_take().is_some() {}
+                self.trim();
                 continue;
             }
 
             let version = self.queue.core().version();
             host::sleep(STALL).await;
             if self.queue.core().version() == version && self.length() >= self.capacity {
-                tracing::warn!("nothing reads {name}, so only the last {limit} are kept: receive them from the handle");
+                let effect = if self.has_reader() { "the process waits" } else { "the oldest are dropped" };
+                tracing::warn!(
+                    "nothing reads {name}, so {effect} once there are {limit}: receive them from the handle"
+                );
                 self.is_stalled.store(true);
             }
         }
@@ -105,9 +134,10 @@ impl<T: Data> MappingMacro for Backlog<T> {
         // Stage the queue before looking at it, so that a receive in between wakes the section.
         section.stage(&state.queue);
 
-        if state.length() >= state.capacity {
+        let length = state.length();
+        if length >= state.capacity {
             state.full.notify_one();
-            if !*state.is_stalled.get(section) {
+            if !*state.is_stalled.get(section) || (length >= state.limit() && state.has_reader()) {
                 return Err(Abort::Retry);
             }
         } else if state.is_stalled.load() {
@@ -118,5 +148,30 @@ impl<T: Data> MappingMacro for Backlog<T> {
 
     fn class(&self) -> Durability {
         Durability::External
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::value::Value;
+
+    #[tokio::test]
+    async fn a_slow_reader_loses_nothing() {
+        let (mut backlog, receiver) = Backlog::<i64>::open("replies".to_owned(), 1);
+        let state = backlog.state.clone();
+        let mut can_write = || backlog.write(&mut Section::new(Value::Int(1)), &(), 0).is_ok();
+        let push = |count: usize| (0..).take(count).try_for_each(|value| state.queue.try_push(value)).unwrap();
+        state.is_stalled.store(true);
+
+        push(state.limit() + 1);
+        state.trim();
+        assert!(can_write(), "a channel without a reader drops values instead");
+        assert_eq!(receiver.receive().await, 1);
+
+        push(2);
+        state.trim();
+        assert!(!can_write());
+        assert_eq!(receiver.receive().await, 2);
     }
 }
