@@ -118,7 +118,8 @@ impl Pairing {
         }
 
         let key = std::mem::replace(self.key.get_mut(section), NO_KEY);
-        if overlap.open_count.add(section, -1)? > 1 {
+        let has_open_call = overlap.open_count.add(section, -1)? > 0;
+        if has_open_call && key == NO_KEY {
             section.stage(&overlap.step).ambiguous = Some(section.process().clone());
         }
         Ok(key)
