@@ -88,6 +88,7 @@ impl Environment {
     }
 
     /// Returns the added global variables.
+    #[cfg(feature = "interpret")]
     pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> + '_ {
         self.faults_ended.into_iter().chain(self.held.iter().copied())
     }
