@@ -1,13 +1,16 @@
 //! `cargo xtask fuzz`: long-running differential fuzzing against TLC, and of generated nodes against their models.
 
 mod deployments;
+mod specs;
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{ensure, Result};
 use clap::ValueEnum;
 
 pub(crate) use self::deployments::Deployments;
+use self::specs::{Specs, JAR_VARIABLE};
 use crate::repository::{cargo, run};
 use crate::tools;
 
@@ -28,6 +31,9 @@ pub(crate) enum Kind {
     Algorithms,
     /// Models over the standard macros; compares the simulated runs of their nodes with the checked model
     Deployments,
+    /// Specifications with constraints, views, symmetry and a planted error; compares the verdict of each kind of search
+    /// with that of the TLC in RECENT_TLA2TOOLS_JAR
+    Specs,
 }
 
 /// The arguments of `cargo xtask fuzz`.
@@ -45,6 +51,9 @@ pub(crate) struct Fuzz {
     /// The time limit for all kinds together
     #[arg(long, default_value_t = 10)]
     minutes: u64,
+    /// Test this `mpcal-build` with `specs`, instead of a new build
+    #[arg(long, value_name = "PATH")]
+    checker: Option<PathBuf>,
     /// Check that `deployments` finds each mutant whose name or file contains one of these strings, within `--count`
     /// models (200 by default)
     #[arg(long, value_name = "NAME-PART", num_args = 0.., default_missing_value = "deployment:")]
@@ -55,7 +64,15 @@ pub(crate) struct Fuzz {
 impl Fuzz {
     /// Fuzzes each kind of input for an equal share of the time. Returns `Err` if any result differs.
     pub(crate) fn run(&self) -> Result<()> {
-        let kinds = if self.kinds.is_empty() { Kind::value_variants() } else { &self.kinds };
+        let mut kinds = self.kinds.clone();
+        if kinds.is_empty() {
+            kinds.extend(Kind::value_variants());
+            if std::env::var_os(JAR_VARIABLE).is_none() {
+                println!("skipping `specs`, which needs {JAR_VARIABLE}");
+                kinds.retain(|kind| *kind != Kind::Specs);
+            }
+        }
+
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
         let seed = self.seed.unwrap_or(now % 900_000);
         let count = self.count.unwrap_or(u64::MAX);
@@ -68,7 +85,8 @@ impl Fuzz {
             return Deployments { seed, model_count, seconds: u64::MAX }.run_mutants(parts);
         }
 
-        let jar = kinds.iter().any(|kind| *kind != Kind::Deployments).then(tools::jar).transpose()?;
+        let jar =
+            kinds.iter().any(|kind| !matches!(kind, Kind::Deployments | Kind::Specs)).then(tools::jar).transpose()?;
         if jar.is_some() {
             run(&mut cargo("build --quiet --locked --package mpcal-tests --bin fuzz"))?;
         }
@@ -79,13 +97,18 @@ impl Fuzz {
             let seconds = end.saturating_duration_since(Instant::now()).as_secs() / (kinds.len() - n) as u64;
             let result = if *kind == Kind::Deployments {
                 Deployments { seed, model_count: count, seconds }.run()
+            } else if *kind == Kind::Specs {
+                Specs { seed, count, seconds, checker: self.checker.clone() }.run()
             } else {
                 let value = kind.to_possible_value().expect("no kind is hidden");
                 let fuzz = "run --quiet --locked --package mpcal-tests --bin fuzz --";
                 let mut fuzz = cargo(&format!("{fuzz} {} {seed} {count} {seconds}", value.get_name()));
                 run(fuzz.envs(jar.iter().map(|jar| ("TLA2TOOLS_JAR", jar))))
             };
-            failed += usize::from(result.is_err());
+            if let Err(error) = result {
+                eprintln!("error: {error:#}");
+                failed += 1;
+            }
         }
 
         ensure!(failed == 0, "fuzzing failed for {failed} of the input kinds: the failing inputs are in target/fuzz");

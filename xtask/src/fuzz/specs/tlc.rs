@@ -1,0 +1,76 @@
+//! TLC as the fuzzer's oracle. One JVM checks many specifications, because starting it takes longer than a check.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context, Result};
+
+use super::outcome::Outcome;
+use crate::repository::root;
+
+/// The number of checks after which a JVM is replaced, to free the memory and the files that TLC leaks.
+const CHECKS_PER_JVM: u32 = 500;
+
+pub(super) struct Tlc {
+    jar: PathBuf,
+    /// The directory into which TLC unpacks its standard modules.
+    scratch: PathBuf,
+    /// The running `Batch.java`.
+    jvm: Option<Child>,
+    check_count: u32,
+}
+
+impl Tlc {
+    pub(super) fn new(jar: PathBuf, scratch: PathBuf) -> Self {
+        Self { jar, scratch, jvm: None, check_count: 0 }
+    }
+
+    /// Checks the specification in `directory` on the shared JVM.
+    pub(super) fn check(&mut self, directory: &Path) -> Result<Outcome> {
+        if self.check_count.is_multiple_of(CHECKS_PER_JVM) {
+            self.stop();
+            let mut java = self.java()?;
+            java.arg(root().join("xtask/java/Batch.java")).stdin(Stdio::piped()).stdout(Stdio::piped());
+            self.jvm = Some(java.spawn().context("cannot run java")?);
+        }
+        self.check_count += 1;
+
+        let jvm = self.jvm.as_mut().expect("the first check starts a JVM");
+        writeln!(jvm.stdin.as_mut().expect("the input is piped"), "{}", directory.display())?;
+
+        let mut answer = String::new();
+        BufReader::new(jvm.stdout.as_mut().expect("the output is piped")).read_line(&mut answer)?;
+        let code = answer.trim().parse().context("the JVM has ended without an answer")?;
+        Ok(Outcome::of_tlc(Some(code), &fs::read_to_string(directory.join("tlc.txt"))?))
+    }
+
+    /// Checks the specification in `directory` with TLC's own command.
+    pub(super) fn check_alone(&self, directory: &Path) -> Result<Outcome> {
+        let output = self.java()?.args(["tlc2.TLC", "-noGenerateSpecTE", "M"]).current_dir(directory).output()?;
+        fs::write(directory.join("tlc.txt"), &output.stdout)?;
+        Ok(Outcome::of_tlc(output.status.code(), &String::from_utf8_lossy(&output.stdout)))
+    }
+
+    fn java(&self) -> Result<Command> {
+        fs::create_dir_all(&self.scratch)?;
+
+        let mut java = Command::new("java");
+        java.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+DisableExplicitGC"]);
+        java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display())).arg("-cp").arg(&self.jar);
+        Ok(java)
+    }
+
+    fn stop(&mut self) {
+        // Waiting closes the JVM's input, which ends it. Leftover files only waste space.
+        let _ = self.jvm.take().map(|mut jvm| jvm.wait());
+        let _ = fs::remove_dir_all(&self.scratch);
+    }
+}
+
+impl Drop for Tlc {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
