@@ -404,7 +404,7 @@ fn last<'s>(first: &'s [u32], steps: &'s [(Action, Vec<u32>)]) -> &'s [u32] {
 }
 
 /// Decodes the states of a behaviour for display.
-fn states(worker: &impl Worker, first: &[u32], steps: &[(Action, Vec<u32>)]) -> Vec<State> {
+pub(crate) fn states(worker: &impl Worker, first: &[u32], steps: &[(Action, Vec<u32>)]) -> Vec<State> {
     let mut states = vec![State::of(worker, None, first)];
     let mut from = first;
     for (action, row) in steps {

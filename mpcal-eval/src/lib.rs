@@ -28,10 +28,12 @@
 
 #![warn(unnameable_types, unreachable_pub)]
 
+mod binary;
 mod compile;
 mod difference;
 pub mod embedded;
 mod explanation;
+mod history;
 mod host;
 pub mod library;
 mod machine;
@@ -43,6 +45,8 @@ mod value;
 pub use self::compile::{explain, Decision, Path, PathFinder, Temporal};
 pub use self::difference::Difference;
 pub use self::explanation::{Explanation, Operand, Reason, ReasonKind};
+#[doc(hidden)]
+pub use self::history::History;
 pub use self::host::Host;
 pub use self::machine::{Error, ErrorKind, Options, Statistics};
 pub use self::probe::{ProbeKind, Probes, Unreached};

@@ -4,6 +4,7 @@ mod digests;
 mod distribution;
 mod evaluator;
 mod splitting;
+mod traces;
 
 use std::sync::atomic::Ordering;
 use std::sync::Arc;

@@ -4,12 +4,18 @@
 //! a check needs it. Fingerprints ignore the level.
 
 mod continuation;
+mod coverage;
 mod diagnosis;
 #[cfg(feature = "distributed")]
 mod distribution;
+mod history;
 mod queue;
+mod records;
+mod stack;
+mod terms;
 pub(crate) mod worker;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -23,12 +29,14 @@ use mpcal_eval::{Check, ErrorKind, Evaluator, Host, Program, Temporal};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
+use self::coverage::ActionCounters;
+use self::history::SearchTree;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
 use crate::engine::vacuity::{append_flags, appended_flags};
 use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
-use crate::model::report::{Report, State};
+use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Failure, StateVector, System};
 use crate::model::violation::ViolationQueue;
 use crate::search::breadth_first::Continuation;
@@ -55,6 +63,16 @@ pub struct SpecificationOptions {
     pub is_simulation: bool,
     /// `true` to record what [`Specification::vacuity`] needs.
     pub finds_vacuity: bool,
+    /// `true` to replace the queue of breadth-first search by a stack, as TLC's `StateDeque` does. The search then uses
+    /// one thread, keeps its states in memory, and neither saves nor resumes a checkpoint.
+    pub uses_stack: bool,
+    /// `true` to count the states that each action generates and discovers.
+    #[doc(hidden)]
+    pub counts_actions: bool,
+    /// `true` if `TLCGet("action")` names the action in every search. As in TLC, it otherwise does so only on walks.
+    pub names_actions: bool,
+    /// The system properties that `TLCGet("-Dname")` reads, by name.
+    pub system_properties: BTreeMap<String, String>,
 }
 
 /// The reason why a system cannot be created. Each message includes the source location, if there is one.
@@ -147,6 +165,13 @@ struct SpecificationContext {
     /// `true` if violations of invariants and action properties go to `violations`, and do not stop the search.
     is_continuing: AtomicBool,
     violations: ViolationQueue,
+    uses_stack: bool,
+    /// The source of `Trace` and `TLCGet("action")`, if the specification may read one of them.
+    history: Option<Arc<SearchTree>>,
+    /// The counters of each label. There are none unless they were requested.
+    coverage: Vec<ActionCounters>,
+    /// The location of each evaluation error so far, by its message.
+    errors: Mutex<BTreeMap<String, Location>>,
 }
 
 /// The text with which the evaluator begins the message of a failed `Assert`.
@@ -187,12 +212,19 @@ fn is_safety(program: &Program, temporal: &Temporal, is_positive: bool) -> bool 
 }
 
 impl SpecificationContext {
+    /// Returns `true` during a search that checks each state when it discovers it, and not when it expands it.
+    #[inline]
+    fn is_stack_search(&self) -> bool {
+        self.uses_stack && self.is_breadth_first.load(Ordering::Relaxed)
+    }
+
     /// Returns the text of an evaluation error. If the evaluation was abandoned, also tells the search to stop.
     #[cold]
     fn message(&self, error: &mpcal_eval::Error) -> String {
         if error.kind == ErrorKind::Stopped {
             self.stop_reason.get_or_init(|| error.message.clone());
         }
+        self.errors.lock().extend(error.location.map(|at| (located(&self.sources, Some(at), &error.message), at)));
         located(&self.sources, error.location, &error.message)
     }
 
@@ -221,12 +253,14 @@ impl Specification {
             true => SetupError::Configuration(compilation.report(false)),
             false => SetupError::Configuration("the specification has no configuration".to_owned()),
         })?;
-        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation, finds_vacuity } = options;
+        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation, finds_vacuity, .. } = options;
         let mut own = mpcal_eval::Options::default();
         (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
         (own.deadline, own.interrupt) =
             (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
         own.has_probes = finds_vacuity;
+        own.properties = options.system_properties;
+        own.model_values = compilation.configuration().map(|parsed| parsed.model_values()).unwrap_or_default();
         let sources = compilation.sources();
         let program = Program::new(&spec, own).map_err(|error| {
             let convert = |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
@@ -242,6 +276,9 @@ impl Specification {
                 other => SetupError::Configuration(format!("{other:?}")),
             }
         })?;
+        let program = Arc::new(program);
+        let history = SearchTree::attach(&spec, &program, sources, is_simulation || options.names_actions);
+
         let checks = program.checks();
         let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
@@ -260,7 +297,11 @@ impl Specification {
             stop_reason: OnceLock::new(),
             is_continuing: AtomicBool::new(false),
             violations: ViolationQueue::default(),
-            program: Arc::new(program),
+            uses_stack: options.uses_stack,
+            history,
+            coverage: program.labels().filter(|_| options.counts_actions).map(|_| ActionCounters::default()).collect(),
+            errors: Mutex::default(),
+            program,
         };
         Ok(Self {
             context: Arc::new(context),
@@ -318,12 +359,16 @@ impl Specification {
         let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
         self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
         let search = SearchOptions { threads, ..search.clone() };
-        let (report, details) = check_continuing(self, &self.properties, &search, continuation, on_progress)?;
+        let (report, details) = match self.context.is_stack_search() {
+            true => stack::check(self, &search, continuation, on_progress)?,
+            false => check_continuing(self, &self.properties, &search, continuation, on_progress)?,
+        };
         *self.details.lock() = details;
         Ok(report)
     }
 
     /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.
+    /// After a violation, `CounterExample` has its trace, and `_POSSIBLE` is not checked.
     ///
     /// # Errors
     ///
@@ -340,13 +385,17 @@ impl Specification {
             (statistics.generated, statistics.distinct) = (report.generated, report.distinct);
             (statistics.diameter, statistics.queue) = (report.depth, 0);
         });
+        if !program.checks().postconditions.is_empty() {
+            program.set_counterexample(self.counterexample(&report.verdict));
+        }
+
         let mut evaluator = Evaluator::new(program.clone());
         for check in &program.checks().postconditions {
             if !evaluator.holds(check.predicate).map_err(|error| self.context.failure(&check.name, &error))? {
                 return Err(Failure::Invariant(check.name.clone()));
             }
         }
-        let missing = possibilities.find(|(_, count)| *count == 0);
+        let missing = possibilities.find(|(_, count)| *count == 0 && matches!(report.verdict, Verdict::Holds));
         missing.map_or(Ok(()), |(check, _)| Err(Failure::Invariant(check.name.clone())))
     }
 

@@ -244,6 +244,14 @@ pub trait Worker {
         None
     }
 
+    /// Notes that the transitions with these indices, of the batch that was expanded last, have led to new states.
+    #[doc(hidden)]
+    fn count_discoveries(&mut self, _transitions: &[u32]) {}
+
+    /// Notes that a random walk takes this step, which is one of those that [`steps`](Self::steps) has visited last.
+    #[doc(hidden)]
+    fn follow(&mut self, _state: &StateVector, _action: Action, _next: &StateVector) {}
+
     /// Returns the action to show for a step that [`steps`](Self::steps) does not produce a second time, or `None` if
     /// the steps of this system depend only on the state.
     fn unrepeatable_action(&self) -> Option<Action> {

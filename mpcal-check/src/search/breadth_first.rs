@@ -463,6 +463,7 @@ where
                 recorder.stage(view);
                 recorder.commit(states, self.is_first_level, expansion, worker)?;
             }
+            worker.count_discoveries(deduplicator.discoveries());
             self.count(states.len(), expansion);
             if let Some(dump) = &self.dump {
                 let admitted =

@@ -140,6 +140,7 @@ fn take_walk(
         let Some(step) = next.filter(|_| seen <= depth && !(seen.is_multiple_of(8) && deadline.is_over())) else {
             return (None, seen);
         };
+        worker.follow(&at, step.0, &step.1);
         at.clone_from(&step.1);
         steps.push(step);
         seen += 1;

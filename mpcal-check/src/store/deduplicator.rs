@@ -55,6 +55,11 @@ impl Deduplicator {
         new.collect::<Vec<_>>().into_iter().try_for_each(|(state, changes)| next.push(state, changes))
     }
 
+    /// Returns the indices of the transitions whose targets [`enqueue_new`](Self::enqueue_new) has pushed last.
+    pub(crate) fn discoveries(&self) -> &[u32] {
+        &self.candidates
+    }
+
     /// Discards obvious duplicates cheaply, before the visited set is consulted. A transition is discarded if it leads
     /// back to its own state, or to a state in the `recent` cache. The indices of the other transitions are stored in
     /// `candidates`.

@@ -15,6 +15,7 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::base::source::{Source, Sources, Span};
 use crate::base::stack::with_stack;
 use crate::front::community::library_module;
+use crate::front::configuration::Configuration;
 use crate::front::crashes::annotated_count;
 use crate::front::load::ModuleReader;
 use crate::front::spec::load::{load, Translated};
@@ -67,7 +68,7 @@ pub struct SpecCompilation {
     sources: Sources,
     diagnostics: Vec<Diagnostic>,
     spec: Option<Arc<Spec>>,
-    check_deadlock: Option<bool>,
+    configuration: Option<Configuration>,
     has_mpcal_block: bool,
     crash_count: u8,
     /// The variables that the translations have added for crashes and environment steps.
@@ -159,7 +160,7 @@ impl SpecCompilation {
         }
         let appendix = invariants::module(&options.invariants);
         let files = load(&root, appendix, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
-        let check_deadlock = configuration.as_ref().and_then(|(configuration, _)| configuration.check_deadlock);
+        let parsed = configuration.as_ref().map(|(configuration, _)| configuration.clone());
         let Translator { has_mpcal_block, failure, crash_count, added_variables, .. } = translator;
         if let Some(failure) = failure {
             let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
@@ -167,7 +168,7 @@ impl SpecCompilation {
                 sources,
                 diagnostics,
                 spec: None,
-                check_deadlock,
+                configuration: parsed,
                 has_mpcal_block,
                 crash_count,
                 added_variables,
@@ -194,7 +195,7 @@ impl SpecCompilation {
             sources,
             diagnostics: out.sorted(),
             spec: spec.map(Arc::new),
-            check_deadlock,
+            configuration: parsed,
             has_mpcal_block,
             crash_count,
             added_variables,
@@ -242,7 +243,13 @@ impl SpecCompilation {
     /// Returns the configuration's `CHECK_DEADLOCK` setting, or `None` if it has none.
     #[must_use]
     pub fn check_deadlock(&self) -> Option<bool> {
-        self.check_deadlock
+        self.configuration.as_ref()?.check_deadlock
+    }
+
+    /// Returns the parsed configuration, if there is one.
+    #[must_use]
+    pub fn configuration(&self) -> Option<&Configuration> {
+        self.configuration.as_ref()
     }
 
     /// Returns the number of node crashes that a behaviour of the specification may have.

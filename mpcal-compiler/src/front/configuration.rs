@@ -110,6 +110,34 @@ impl Configuration {
         true
     }
 
+    /// Returns the names of the model values, in the order of their first occurrence.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn model_values(&self) -> Vec<std::sync::Arc<str>> {
+        let mut pending = Vec::new();
+        for entry in &self.overrides {
+            match &entry.by {
+                ConfiguredValue::Operator(_) => {}
+                ConfiguredValue::Value(value) => pending.push(value),
+                ConfiguredValue::Table(rows) => {
+                    pending.extend(rows.iter().flat_map(|(keys, value)| keys.iter().chain([value])))
+                }
+            }
+        }
+        pending.reverse();
+
+        let mut seen = std::collections::BTreeSet::new();
+        let mut names = Vec::new();
+        while let Some(literal) = pending.pop() {
+            match literal {
+                Literal::Model(name) if seen.insert(&**name) => names.push((&**name).into()),
+                Literal::Set(items) => pending.extend(items.iter().rev()),
+                Literal::Model(_) | Literal::Bool(_) | Literal::Int(_) | Literal::Str(_) => {}
+            }
+        }
+        names
+    }
+
     /// Returns the names and values of the entries `name = value`.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
         self.overrides.iter().filter_map(|one| Some((one.name.to_string(), value(one.value()?))))

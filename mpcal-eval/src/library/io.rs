@@ -3,6 +3,7 @@
 
 use super::collections::{elements, entry, field, record, unquoted};
 use super::{json, Module, Native};
+use crate::binary;
 use crate::machine::{Eval, Machine, Operator};
 use crate::value::ValueId;
 
@@ -19,8 +20,8 @@ pub(super) const TABLE: &[Native] = &[
     IO.impure("IOEnvExecTemplate", &[0, 0, 0], |m, a, _| execute(m, a[0], a[1], Some(a[2]))),
     IO.impure("Serialize", &[0, 0, 0], serialize),
     IO.impure("Deserialize", &[0, 0], deserialize),
-    IO.impure("IOSerialize", &[0, 0, 0], binary_format),
-    IO.impure("IODeserialize", &[0, 0], binary_format),
+    IO.impure("IOSerialize", &[0, 0, 0], binary::serialize),
+    IO.impure("IODeserialize", &[0, 0], binary::deserialize),
     CSV.impure("CSVWrite", &[0, 0, 0], write_row),
     CSV.impure("CSVWriteRecord", &[0, 0, 0, 0], write_record),
     CSV.impure("CSVRead", &[0, 0, 0], read_rows),
@@ -107,10 +108,6 @@ fn execute(m: &mut Machine, environment: ValueId, command: ValueId, arguments: O
     }
     let (code, stdout, stderr) = m.run.host.run(&words, &variables).map_err(|message| m.fail(message))?;
     Ok(outcome(m, code, &stdout, &stderr))
-}
-
-fn binary_format(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
-    Err(m.fail("TLC's binary format for values is not supported: use the module `Json`"))
 }
 
 fn check_charset(m: &mut Machine, options: ValueId) -> Eval<()> {

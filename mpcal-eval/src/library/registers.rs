@@ -86,6 +86,19 @@ fn configuration(m: &mut Machine) -> ValueId {
     record(m, &fields)
 }
 
+/// Evaluates `TLCGet("action")`. If the search does not record actions, the result is TLC's placeholder.
+fn action(m: &mut Machine) -> ValueId {
+    if let Some(action) = m.run.history().and_then(|history| history.action(m.level)) {
+        return m.store.intern_value(&action);
+    }
+
+    let mut location =
+        ["beginLine", "beginColumn", "endLine", "endColumn"].map(|name| (name, ValueId::index(0))).to_vec();
+    location.push(("module", m.store.string("--TLA+ BUILTINS--")));
+    let location = record(m, &location);
+    record(m, &[("name", m.store.string("UnnamedAction")), ("location", location)])
+}
+
 /// Evaluates `TLCGet(name)` for a name that is not a register.
 fn fact(m: &mut Machine, name: &str) -> Eval {
     if name == "level" {
@@ -115,6 +128,7 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
             let fields = fields.collect::<Eval<Vec<_>>>()?;
             Ok(record(m, &fields))
         }
+        "action" => Ok(action(m)),
         "config" => Ok(configuration(m)),
         "revision" => {
             // Specifications compare the timestamp with the date of the TLC feature that they need.
@@ -139,7 +153,9 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
         // TLC evaluates `\cdot` only if this property is set, and this evaluator always does.
         "-Dtlc2.tool.impl.Tool.cdot" => Ok(m.store.string("true")),
         // A Java system property that is not set has its own name as its value.
-        _ if name.starts_with("-D") => Ok(m.store.string(name)),
+        _ if name.starts_with("-D") => {
+            Ok(m.store.string(m.run.options.properties.get(&name[2..]).map_or(name, String::as_str)))
+        }
         _ => match number(name) {
             Some(number) => count(m, number),
             None => Err(m.fail(format!("`TLCGet(\"{name}\")` is not supported"))),

@@ -4,6 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::collections::{field, merge, permutations, record};
 use super::{Module, Native, Passing};
+use crate::binary::register_model_value;
 use crate::difference::Difference;
 use crate::machine::{Eval, Machine, Operator};
 use crate::spec::Dialect;
@@ -29,15 +30,15 @@ pub(super) const TABLE: &[Native] = &[
     TLC.cheap("TLCEval", &[0], |_, a, _| Ok(a[0])),
     Module::definitions("TLCExt").impure("AssertEq", &[0, 0], assert_equal),
     EXTENSION.impure("AssertError", &[0, 0], assert_error).passing(Passing::ByName),
-    EXTENSION.cheap("TLCModelValue", &[0], |m, a, _| m.as_string(a[0]).map(|name| m.store.model_value(&name))),
+    EXTENSION.cheap("TLCModelValue", &[0], model_value),
     EXTENSION.cheap(CACHE, &[0, 0], |_, a, _| Ok(a[0])),
     EXTENSION.pure("TLCFP", &[0], fingerprint),
     EXTENSION.impure("TLCDefer", &[0], |_, _, _| Ok(ValueId::TRUE)).passing(Passing::ByName),
     // TLC asks the user whether to take a step for which the argument is false. The default answer is yes.
     EXTENSION.cheap("PickSuccessor", &[0], |m, a, _| m.as_boolean(a[0]).map(|_| ValueId::TRUE)),
-    EXTENSION.stateful("CounterExample", &[], no_counterexample),
+    EXTENSION.stateful("CounterExample", &[], counterexample),
     EXTENSION.pure("ToTrace", &[0], to_trace),
-    EXTENSION.stateful("Trace", &[], |m, _, _| Err(m.fail("`Trace` is not supported: use a history variable"))),
+    EXTENSION.stateful("Trace", &[], trace),
     EXTENSION.impure("TLCEvalDefinition", &[0], |m, _, _| Err(m.fail("`TLCEvalDefinition` is not supported"))),
     Module::definitions("Toolbox").stateful("_TETrace", &[], trace_explorer),
     Module::definitions("Toolbox").stateful("_TEPosition", &[], trace_explorer),
@@ -127,8 +128,38 @@ fn fingerprint(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     m.integer(i64::from(m.store.text(a[0]).bytes().fold(0x811c_9dc5, step) as i32))
 }
 
-fn no_counterexample(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
-    Ok(record(m, &[("state", m.store.empty_set), ("action", m.store.empty_set)]))
+fn model_value(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
+    let name = m.as_string(a[0])?;
+    register_model_value(&mut m.run.model_values.lock(), &name);
+    Ok(m.store.model_value(&name))
+}
+
+fn counterexample(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
+    let found = m.run.counterexample.lock().clone();
+    Ok(match found {
+        Some(found) => m.store.intern_value(&found),
+        None => record(m, &[("state", m.store.empty_set), ("action", m.store.empty_set)]),
+    })
+}
+
+/// Returns the states from an initial state to the one that is being read, as a sequence of records.
+fn trace(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
+    let layout = m.state.layout.clone();
+    let mut fields = Vec::new();
+    for (at, name) in layout.variables[..layout.state_count].iter().enumerate() {
+        let value = m.variable(at)?;
+        fields.push((&**name, m.force(value)?));
+    }
+
+    let earlier = match m.level {
+        0 | 1 => Some(Vec::new()),
+        level => m.run.history().and_then(|history| history.states_before(level)),
+    };
+    let earlier = earlier.ok_or_else(|| m.fail("`Trace` has no value here: a checkpoint does not hold the paths"))?;
+
+    let mut states: Vec<_> = earlier.iter().map(|state| m.store.intern_value(state)).collect();
+    states.push(record(m, &fields));
+    Ok(m.store.sequence(&states))
 }
 
 /// Returns the states of a counterexample, which holds them as pairs of a position and a state.

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Instant;
 
 use mpcal_values::Value;
 use parking_lot::Mutex;
 
 use crate::difference::Difference;
+use crate::history::History;
 use crate::host::{Host, NoHost};
 use crate::spec::Location;
 use crate::value::{SharedStore, Store};
@@ -31,6 +32,10 @@ pub struct Options {
     pub is_simulation: bool,
     /// `true` to compile [probes](crate::Probes) into the invariants and the next-state relation.
     pub has_probes: bool,
+    /// The system properties that `TLCGet("-Dname")` reads, by name.
+    pub properties: BTreeMap<String, String>,
+    /// The model values in the order of the configuration, by which TLC's binary format identifies them.
+    pub model_values: Vec<Arc<str>>,
 }
 
 /// The progress of a search, which a specification reads with `TLCGet`.
@@ -65,6 +70,10 @@ pub(crate) struct Run {
     pub(crate) is_exiting: AtomicBool,
     /// The terms for which TLC may have another result.
     pub(crate) differences: Mutex<BTreeSet<(Location, Difference)>>,
+    /// The model values of the configuration, followed by those that the specification has created.
+    pub(crate) model_values: Mutex<Vec<Arc<str>>>,
+    pub(crate) history: Mutex<Option<Weak<dyn History>>>,
+    pub(crate) counterexample: Mutex<Option<Value>>,
     /// The source ranges of the bundled modules.
     libraries: Vec<Location>,
 }
@@ -73,6 +82,9 @@ impl Run {
     pub(super) fn new(options: Options, libraries: Vec<Location>) -> Self {
         Self {
             host: options.host.clone().unwrap_or_else(|| Arc::new(NoHost)),
+            model_values: Mutex::new(options.model_values.clone()),
+            history: Mutex::default(),
+            counterexample: Mutex::default(),
             options,
             start: Instant::now(),
             statistics: Mutex::default(),
@@ -82,6 +94,10 @@ impl Run {
             differences: Mutex::default(),
             libraries,
         }
+    }
+
+    pub(crate) fn history(&self) -> Option<Arc<dyn History>> {
+        self.history.lock().as_ref()?.upgrade()
     }
 
     pub(crate) fn is_in_library(&self, location: Location) -> bool {

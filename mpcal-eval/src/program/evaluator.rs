@@ -219,6 +219,27 @@ impl Evaluator {
     /// # Errors
     /// Fails if an action cannot be evaluated. [`successors`](Self::successors) then has those that were found before.
     pub fn compute_successors(&mut self) -> Result<(), Error> {
+        self.collect_successors(&COLLECT)
+    }
+
+    /// Computes the successors without memo tables, and appends the arguments of each one's action to `arguments`.
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`compute_successors`](Self::compute_successors).
+    #[doc(hidden)]
+    pub fn compute_successors_with_arguments(&mut self, arguments: &mut Vec<Vec<Option<Value>>>) -> Result<(), Error> {
+        let arguments = RefCell::new(arguments);
+        self.machine.memo.is_tracing = true;
+        let computed = self.collect_successors(&|m| {
+            arguments.borrow_mut().push(Vec::new());
+            COLLECT(m)
+        });
+        self.machine.memo.is_tracing = false;
+        computed
+    }
+
+    #[inline(always)]
+    fn collect_successors(&mut self, collect: &dyn Fn(&mut Machine) -> Eval<bool>) -> Result<(), Error> {
         self.begin_step();
         self.found.list.clear();
         self.found.changes.clear();
@@ -226,7 +247,7 @@ impl Evaluator {
         let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return Ok(()) };
         let (m, found) = (&mut self.machine, &mut self.found);
         m.memo.pending.clear();
-        let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, &COLLECT)));
+        let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, collect)));
         let words = std::mem::take(&mut m.memo.pending);
         let decoded = m.enter(|m| found.decode(m, &words, labels));
         m.memo.pending = words;

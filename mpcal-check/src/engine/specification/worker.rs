@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use mpcal_eval::{Check, Error, Evaluator};
 
+use super::coverage::BatchRecord;
 use super::SpecificationContext;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
@@ -27,6 +28,8 @@ pub struct SpecificationWorker {
     taken: Vec<u64>,
     /// The number of generated states that have not been reported as steps.
     uncounted: u64,
+    /// The transitions of the latest batch, if coverage or the search needs them.
+    batch: Option<BatchRecord>,
 }
 
 /// The action property that a step violates, if any, or the error from evaluating one.
@@ -38,11 +41,14 @@ const TEMPORAL: &str = "a temporal formula";
 impl SpecificationContext {
     /// Makes `state` the evaluator's current state, and returns its level, or 0 if states have none.
     #[inline]
-    fn load(&self, evaluator: &mut Evaluator, state: &StateVector) -> u32 {
+    pub(super) fn load(&self, evaluator: &mut Evaluator, state: &StateVector) -> u32 {
         let (own, level) = state.split_at(self.program.width());
         let level = level.first().copied().unwrap_or(0);
         evaluator.load(own);
         evaluator.set_level(level);
+        if let Some(history) = &self.history {
+            history.set_current(state, level);
+        }
         level
     }
 
@@ -77,6 +83,25 @@ impl SpecificationContext {
             if !evaluator.holds(*predicate).map_err(failure)? {
                 return Err(Failure::Invariant(name.clone()));
             }
+        }
+        Ok(())
+    }
+
+    /// Counts the current state, `state`, in the statistics that the specification reads, and checks it.
+    #[inline(always)]
+    fn admit(&self, evaluator: &mut Evaluator, state: &StateVector, level: u32) -> Result<(), Failure> {
+        if !self.program.is_stateful() {
+            let is_new = !evaluator.is_muted();
+            self.check_current(evaluator, is_new.then_some(state), level)?;
+        } else if !evaluator.is_muted() {
+            // An invariant may read the statistics or change a register, so it is not evaluated again for a trace.
+            self.program.update_statistics(|statistics| {
+                statistics.walks += u64::from(level == 1);
+                statistics.distinct += 1;
+                statistics.generated += u64::from(level == 1);
+                statistics.diameter = statistics.diameter.max(level.into());
+            });
+            self.check_current(evaluator, Some(state), level)?;
         }
         Ok(())
     }
@@ -155,6 +180,7 @@ impl SpecificationWorker {
     pub(super) fn new(context: Arc<SpecificationContext>) -> Self {
         let parts: Vec<_> =
             (0..context.program.width() as u32).map(|at| (0, Fingerprint::of_component(at, 0))).collect();
+        let has_batch = context.uses_stack || !context.coverage.is_empty();
         let taken = vec![0; context.program.labels().len()];
         Self {
             evaluator: Evaluator::new(context.program.clone()),
@@ -163,6 +189,7 @@ impl SpecificationWorker {
             parts,
             taken,
             uncounted: 0,
+            batch: has_batch.then(|| BatchRecord::new(context.program.labels().len())),
             context,
         }
     }
@@ -174,20 +201,10 @@ impl SpecificationWorker {
         state: &StateVector,
         mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
-        let Self { context, evaluator, parts, taken, uncounted, .. } = self;
+        let Self { context, evaluator, parts, taken, uncounted, batch, .. } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
-        if !context.program.is_stateful() {
-            let is_new = !evaluator.is_muted();
-            context.check_current(evaluator, is_new.then_some(state), level)?;
-        } else if !evaluator.is_muted() {
-            // An invariant may read the statistics or change a register, so it is not evaluated again for a trace.
-            context.program.update_statistics(|statistics| {
-                statistics.walks += u64::from(level == 1);
-                statistics.distinct += 1;
-                statistics.generated += u64::from(level == 1);
-                statistics.diameter = statistics.diameter.max(level.into());
-            });
-            context.check_current(evaluator, Some(state), level)?;
+        if !context.is_stack_search() {
+            context.admit(evaluator, state, level)?;
         }
         if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
             return Ok(StateStatus::Excluded);
@@ -195,7 +212,13 @@ impl SpecificationWorker {
         if level == 1 && !evaluator.is_muted() {
             context.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
         }
-        let computed = evaluator.compute_successors();
+        let computed = match &context.history {
+            None => evaluator.compute_successors(),
+            Some(history) => history.compute_successors(evaluator),
+        };
+        if let Some(batch) = batch.as_mut().filter(|_| !evaluator.is_muted()) {
+            batch.count_generated(evaluator.successors());
+        }
         let (count, mut followed) = (evaluator.successors().len(), 0);
         if context.program.is_stateful() && !evaluator.is_muted() {
             context.program.update_statistics(|statistics| statistics.generated += count as u64);
@@ -207,6 +230,7 @@ impl SpecificationWorker {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
             let (is_followed, violated) = if has_step_checks {
                 evaluator.select(at);
+                context.history.iter().for_each(|history| history.select(at));
                 context.check_step(evaluator, state, at, weight)?
             } else {
                 (true, Ok(None))
@@ -215,6 +239,9 @@ impl SpecificationWorker {
             *uncounted += u64::from(weight) - u64::from(is_followed);
             if is_followed {
                 followed += 1;
+                if let Some(batch) = batch {
+                    batch.steps.push((at as u32, label));
+                }
                 visit(evaluator, parts, at).map_err(|error| context.failure("the VIEW", &error))?;
             }
             if let Some(check) = violated? {
@@ -228,6 +255,18 @@ impl SpecificationWorker {
             return Ok(StateStatus::MayEnd);
         }
         Ok(StateStatus::Goes)
+    }
+
+    /// Checks a state that the stack search has discovered.
+    pub(super) fn discover(&mut self, state: &StateVector) -> Result<(), Failure> {
+        let level = self.context.load(&mut self.evaluator, state);
+        self.context.admit(&mut self.evaluator, state, level)
+    }
+
+    /// Returns the action of a transition of the latest batch, during the stack search.
+    pub(super) fn action_of(&self, transition: u32) -> Action {
+        let batch = self.batch.as_ref().expect("the stack search records its batches");
+        Action { process: 0, way: batch.steps[transition as usize].0 }
     }
 
     /// Updates `TLCGet("queue")` after the current state, whose fingerprint is `key`, has been expanded.
@@ -284,19 +323,45 @@ impl Worker for SpecificationWorker {
         let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
         let mut next = state.to_vec();
         self.evaluator.mute(self.context.is_breadth_first.load(Ordering::Relaxed));
+        let is_repeated = self.evaluator.is_muted();
+        let history = self.context.history.clone().filter(|_| !is_repeated);
+        let batch_len = self.batch.as_ref().map_or(0, |batch| batch.steps.len());
+
         let status = self.explore(state, |evaluator, _, at| {
             next.copy_from_slice(state);
             evaluator.changes(at).iter().chain(&level).for_each(|[component, id]| next[*component as usize] = *id);
+            history.iter().for_each(|history| history.replace(state, at, &next));
             visit(Action { process: 0, way: at as u32 }, &next);
             Ok(())
         });
         self.evaluator.mute(false);
         self.uncounted = 0;
+
+        // Liveness checking can repeat steps before the discoveries of the latest batch are counted.
+        if let Some(batch) = &mut self.batch {
+            batch.steps.truncate(batch_len);
+            batch.publish(&[], &self.context.coverage);
+        }
         status
+    }
+
+    fn count_discoveries(&mut self, transitions: &[u32]) {
+        if let Some(batch) = &mut self.batch {
+            batch.publish(transitions, &self.context.coverage);
+        }
+    }
+
+    fn follow(&mut self, state: &StateVector, action: Action, next: &StateVector) {
+        if let Some(history) = &self.context.history {
+            history.follow(state, action.way as usize, next);
+        }
     }
 
     fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
         let (needs_digests, mut changes) = (self.context.program.needs_digests(), Vec::new());
+        let history = self.context.history.clone();
+        self.batch.iter_mut().for_each(|batch| batch.steps.clear());
+
         scratch.with_own_deltas(|expansion, deltas| {
             for state in states {
                 let key = self.key(state);
@@ -321,6 +386,9 @@ impl Worker for SpecificationWorker {
                                 &changes
                             }
                         };
+                        if let Some(history) = &history {
+                            history.add_changes(state, at, changes);
+                        }
                         steps.extend(from, [(deltas.push(changes, distance), 1)]);
                         Ok(())
                     })
