@@ -178,8 +178,8 @@ pub fn main_with(linked: &Linked) -> ExitCode {
 
 fn run(linked: Option<&Linked>) -> ExitCode {
     limits::start_clock();
-    if let Some(command) = as_tlc::AsTlc::by_program_name() {
-        return command.run(&Config::new());
+    if let Some(code) = as_tlc::AsTlc::run_by_program_name() {
+        return code;
     }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
@@ -232,15 +232,14 @@ fn run(linked: Option<&Linked>) -> ExitCode {
         Command::Completions(c) => c.run(cli.message_format),
         Command::Man(c) => c.run(cli.message_format),
     };
-    ExitCode::from(exit as u8)
+    ExitCode::from(files::conclude(exit, cli.message_format) as u8)
 }
 
 /// Prints clap's usage error, or the help or version text that the user requested, and returns the exit status.
 fn report_usage_error(error: &clap::Error) -> Exit {
     if !error.use_stderr() || !wants_json(std::env::args_os().skip(1)) {
-        // If the output is closed, there is nowhere to report that.
-        let _ = error.print();
-        return if error.use_stderr() { Exit::Usage } else { Exit::Success };
+        crate::destinations::record("standard output", error.print());
+        return if error.use_stderr() { Exit::Usage } else { files::conclude(Exit::Success, MessageFormat::Human) };
     }
     let rendered = error.to_string();
     let (message, usage) = rendered.split_once("\n\n").unwrap_or((&rendered, ""));

@@ -24,6 +24,8 @@ mod build_script;
 pub mod cli;
 #[cfg(feature = "interpret")]
 mod compat;
+#[cfg(feature = "cli")]
+mod destinations;
 
 pub use build_script::{build, compile, format, parse, Compiled, Config, Error};
 #[cfg(feature = "interpret")]

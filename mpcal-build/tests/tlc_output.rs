@@ -1,6 +1,7 @@
 //! Tests of TLC's output, in both the plain and the `-tool` format: `explain-trace` reads it, and `as-tlc` writes it.
 #![cfg(feature = "cli")]
 
+mod drop_in;
 mod project;
 
 use project::Project;
@@ -101,7 +102,7 @@ fn the_drop_in_mode_has_the_messages_and_exit_codes_of_tlc() {
         ("SPECIFICATION Fair PROPERTY Settles", 13, "Back to state 1: <Reset line 6, col 10 to line 6, col 35"),
         ("INIT Init NEXT Asserting", 14, "State 2: <Asserting line 11, col 14 to line 11, col 48 of module S>"),
         ("INIT Init NEXT Asserting", 14, "The first argument of Assert evaluated to FALSE"),
-        ("INIT Init NEXT Failing", 75, "S.tla:12:16: expected a non-empty sequence"),
+        ("INIT Init NEXT Failing", 255, "S.tla:12:16: expected a non-empty sequence"),
         ("SPECIFICATION Spec INVARIANT Broken", 76, "Error: Evaluating invariant Broken failed."),
         ("SPECIFICATION Missing", 151, "does not define `Missing`"),
     ] {

@@ -55,6 +55,9 @@ impl Inputs {
 
 /// Reads a file and decodes it to text.
 pub(crate) fn read(path: &Path) -> io::Result<Source> {
+    #[cfg(feature = "cli")]
+    crate::destinations::add_input(path)?;
+
     let mut bytes = Vec::new();
     // Read only enough for the decoder to reject an oversized file. The extra bytes allow for a byte order mark, which
     // does not count towards the limit.

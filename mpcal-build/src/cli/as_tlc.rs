@@ -3,15 +3,19 @@
 //! This file orders the phases of a run. `flags` parses the arguments, `messages` prints TLC's numbered messages,
 //! `verdict` maps a report to those messages, and `dump` writes the files of `-dump dot` and `-dumpTrace`.
 
+mod coverage;
 mod dump;
+mod exploration;
 mod flags;
+mod launcher;
 mod messages;
+mod properties;
 mod verdict;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use mpcal_check::{Checkpoint, Limits, Phase, Progress, Report, SearchOptions, SetupError, Strategy, Verdict, Walks};
@@ -24,17 +28,17 @@ use self::messages::{location, now, Code, Printer, Status};
 use self::verdict::{Outcome, TracePrinter};
 use super::host::ProcessHost;
 use super::{limits, report, route, MessageFormat};
-use crate::Config;
+use crate::{destinations, Config};
 
 /// Model-check with the flags, output and exit codes of TLC, for existing scripts and editors.
 ///
 /// This runs the built-in model checker, and needs no Java. It also runs if the executable is called `tlc` or `tlc2`,
-/// for example through a symbolic link. A flag that cannot affect the result is ignored, and a flag that is not
-/// implemented is an error. `as-tlc -help` lists the flags.
+/// for example through a symbolic link. If it is called `java`, it passes every command but TLC to the real Java. A flag
+/// that cannot affect the result is ignored, and one that is not implemented is an error. `as-tlc -help` lists the flags.
 ///
 /// Exits with TLC's codes: 10 for a false assumption or postcondition, 11 for a deadlock, 12 for a violated invariant,
-/// 13 for a violated property, 14 for a failed assertion, 75 or 76 for an evaluation error, 150 for an error in a
-/// module and 151 for an error in the configuration.
+/// 13 for a violated property, 14 for a failed assertion, 75, 76 or 255 for an evaluation error, 150 for an error in
+/// a module and 151 for an error in the configuration.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -53,12 +57,18 @@ pub(super) struct AsTlc {
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
 
 impl AsTlc {
-    /// Returns the command for the arguments of this process, if its executable was called by one of TLC's names.
-    pub(super) fn by_program_name() -> Option<Self> {
+    /// Runs the command with the arguments of this process, if its executable was called as TLC or as Java.
+    pub(super) fn run_by_program_name() -> Option<ExitCode> {
         let mut arguments = std::env::args_os();
         let program = PathBuf::from(arguments.next()?);
-        let is_tlc = program.file_stem().is_some_and(|name| name == "tlc" || name == "tlc2");
-        is_tlc.then(|| Self { arguments: arguments.map(|a| a.to_string_lossy().into_owned()).collect() })
+        let arguments: Vec<_> = arguments.map(|argument| argument.to_string_lossy().into_owned()).collect();
+
+        let delegated = match program.file_stem()?.to_str()? {
+            "tlc" | "tlc2" => None,
+            "java" => launcher::delegate(&arguments),
+            _ => return None,
+        };
+        Some(delegated.unwrap_or_else(|| Self { arguments }.run(&Config::new())))
     }
 
     pub(super) fn run(self, config: &Config) -> ExitCode {
@@ -84,6 +94,10 @@ impl AsTlc {
                 Status::WrongArguments
             }
         };
+
+        // The output that has failed may be the standard output.
+        let finished = destinations::finish().inspect_err(|message| eprintln!("Error: {message}"));
+        let status = if finished.is_err() && status == Status::Success { Status::Error } else { status };
         ExitCode::from(status as u8)
     }
 }
@@ -98,10 +112,15 @@ impl Run<'_> {
     fn check(&self, config: &Config) -> Result<Status, Status> {
         let Self { flags, out } = *self;
         self.print_mode();
+        flags.warnings.iter().for_each(|warning| out.warning(warning));
         limits::handle_interrupts().map_err(|error| self.fail(&error))?;
         let compilation = self.compile(config)?;
         out.info(Code::Starting, &format!("Starting... ({})", now()));
         let mut search = self.search_options(&compilation)?;
+        for path in flags.outputs().chain(search.keep.as_ref().map(|keep| keep.file.clone())) {
+            destinations::add_output(&path).map_err(|error| self.fail_to_write(&path, error))?;
+        }
+
         let system = self.set_up(&compilation, &search)?;
         search.limits.time = flags.stop_after.map(limits::time_left);
         if flags.walks.is_some() && !system.properties().is_empty() {
@@ -111,19 +130,39 @@ impl Run<'_> {
             report::note(MessageFormat::Human, &risk);
         }
         out.info(Code::ComputingInitial, "Computing initial states...");
-        let latest = Mutex::new((limits::elapsed(), 0));
+
+        let initial_counts = OnceLock::new();
+        let print_coverage = || {
+            coverage::print(out, &system, compilation.sources(), initial_counts.get().copied().unwrap_or_default());
+        };
+        let latest = Mutex::new((limits::elapsed(), limits::elapsed(), 0));
         let on_progress = |progress: Progress| {
-            let (printed_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
+            let (printed_at, covered_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
             *left = progress.left;
             if progress.phase == Phase::States && progress.depth == 0 {
+                initial_counts.get_or_init(|| [progress.distinct, progress.generated]);
                 out.initial_states(progress.generated, progress.distinct);
             } else if limits::elapsed() >= *printed_at + PROGRESS_INTERVAL {
                 *printed_at = limits::elapsed();
                 out.progress(&progress);
+                if flags.coverage.is_some_and(|interval| *printed_at - *covered_at >= interval) {
+                    *covered_at = *printed_at;
+                    print_coverage();
+                }
             }
         };
         let printer = TracePrinter { system: &system, compilation: &compilation, flags, out };
-        let on_violation = |failure: &Failure, states: &[State]| _ = printer.print_violation(Some(failure), states);
+        let failed_write = OnceLock::new();
+        let on_violation = |failure: &Failure, states: &[State]| {
+            printer.print_violation(Some(failure), states);
+
+            let copy = |state: &State| State { step: state.step.clone(), components: state.components.clone() };
+            if let Err(status) = self.write_traces(&system, &Verdict::Violated(None, states.iter().map(copy).collect()))
+            {
+                failed_write.get_or_init(|| status);
+            }
+        };
+
         let report = match flags.continues {
             true => system.check_continuing(&search, &on_progress, &on_violation),
             false => system.check(&search, &on_progress),
@@ -135,15 +174,18 @@ impl Run<'_> {
             }
             other => self.fail(&other.to_string()),
         })?;
-        let left = latest.lock().unwrap_or_else(PoisonError::into_inner).1;
+        let left = latest.lock().unwrap_or_else(PoisonError::into_inner).2;
         self.warn(compilation.sources(), &system.warnings());
         let outcome = Outcome { system: &system, compilation: &compilation, report: &report, flags, out };
         let status = outcome.print_verdict();
         let files = self.write_files(&outcome).and(self.conclude_checkpoint(&report, &search));
+        if flags.coverage.is_some() {
+            print_coverage();
+        }
         outcome.print_statistics(left);
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
-        Ok(if status == Status::Success { files.err().unwrap_or(status) } else { status })
+        Ok(if status == Status::Success { files.err().or(failed_write.into_inner()).unwrap_or(status) } else { status })
     }
 
     fn print_mode(&self) {
@@ -151,6 +193,7 @@ impl Run<'_> {
         let (code, mode) = match (self.flags.walks, self.flags.depth_first) {
             (Some(_), _) => (Code::ModeSimulation, "Random Simulation"),
             (None, Some(_)) => (Code::ModeDepthFirst, "depth-first search Model-Checking"),
+            (None, None) if self.flags.uses_stack() => (Code::ModeBreadthFirst, "StateDeque search Model-Checking"),
             (None, None) => (Code::ModeBreadthFirst, "breadth-first search Model-Checking"),
         };
         let workers = if code == Code::ModeBreadthFirst { *workers } else { 1 };
@@ -200,6 +243,10 @@ impl Run<'_> {
         if !in_modules.is_empty() {
             out.line(&format!("Semantic errors:\n\n*** Errors: {}\n", in_modules.len()));
             for d in &in_modules {
+                // Editors attach an error to the module that was announced last.
+                let file = Some(sources.file(d.primary.span)).filter(|file| Path::new(&file.path).is_file());
+                let module = file.unwrap_or(sources.model()).file_name().trim_end_matches(".tla");
+                out.line(&format!("Semantic processing of module {module}"));
                 out.line(&format!("{}\n\n{}\n\n", location(sources, d.primary.span), messages::describe(d)));
             }
         }
@@ -215,6 +262,9 @@ impl Run<'_> {
             return Err(Status::ConfigurationError);
         }
         self.warn(sources, &diagnostics);
+        for class in modules().map(|file| Path::new(&file.path).with_extension("class")).filter(|path| path.is_file()) {
+            out.warning(&format!("The Java overrides in {} are not loaded.", class.display()));
+        }
         Ok(compilation)
     }
 
@@ -251,7 +301,14 @@ impl Run<'_> {
             ..Limits::default()
         };
         let spill = limits::spill(None, directory);
-        Ok(SearchOptions { threads: flags.workers, limits, way, keep, spill, dump: flags.dump.clone() })
+        Ok(SearchOptions {
+            threads: flags.workers,
+            limits,
+            way,
+            keep,
+            spill,
+            dump: flags.dump.as_deref().map(destinations::stage),
+        })
     }
 
     /// Creates the system, which checks the assumptions.
@@ -260,7 +317,7 @@ impl Run<'_> {
         let mut host =
             ProcessHost::new(MessageFormat::Human, flags.allows_commands).describing(search, flags.is_generating);
         if let Some(path) = &flags.user_file {
-            let file = File::create(path).map_err(|error| self.fail(&format!("{}: {error}", path.display())))?;
+            let file = File::create(destinations::stage(path)).map_err(|error| self.fail_to_write(path, error))?;
             host.print_file = Some(file);
         }
         let mut options = SpecificationOptions::default();
@@ -269,6 +326,10 @@ impl Run<'_> {
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(host));
         options.alias = true;
+        options.uses_stack = flags.uses_stack();
+        options.counts_actions = flags.coverage.is_some();
+        options.names_actions = flags.properties.names_actions();
+        options.system_properties.clone_from(&flags.properties.0);
         options.is_simulation = flags.walks.is_some();
         Specification::new(compilation, options).map_err(|error| {
             let (code, text, status) = match error {
@@ -289,16 +350,47 @@ impl Run<'_> {
         })
     }
 
+    /// Writes every requested file, even if another one fails.
     fn write_files(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
-        let failed = |path: &Path, cause: String| self.fail(&format!("Cannot write {}: {cause}", path.display()));
-        if let Some((path, style)) = &self.flags.dot {
-            dump::graph(outcome.system, outcome.report, path, *style).map_err(|cause| failed(path, cause))?;
-        }
-        if let Some((path, trace)) = self.flags.trace.as_ref().and_then(|path| Some((path, dump::trace(outcome)?))) {
-            fs::write(path, trace.to_string()).map_err(|error| failed(path, error.to_string()))?;
+        let traces = self.write_traces(outcome.system, &outcome.report.verdict);
+        traces.and(self.write_exploration(outcome)).and(self.write_graph(outcome))
+    }
+
+    fn write_graph(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
+        let Some((path, style)) = &self.flags.dot else { return Ok(()) };
+        dump::graph(outcome.system, outcome.report, path, *style).map_err(|cause| self.fail_to_write(path, cause))?;
+
+        let Some(snapshot) = self.flags.snapshot() else { return Ok(()) };
+        let copied = destinations::check(&snapshot).and_then(|()| fs::copy(path, &snapshot));
+        copied.map(drop).map_err(|error| self.fail_to_write(&snapshot, error))
+    }
+
+    fn write_traces(&self, system: &Specification, verdict: &Verdict) -> Result<(), Status> {
+        for (path, format) in &self.flags.traces {
+            let Some(content) = dump::trace(system, verdict, *format) else { break };
+            self.write(path, &content.map_err(|cause| self.fail_to_write(path, cause))?)?;
             self.out.line(&format!("\"CounterExample written: {}\"", path.display()));
         }
         Ok(())
+    }
+
+    fn write_exploration(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
+        let path = exploration::path(self.flags);
+        if let Some(text) = self.flags.generates_exploration().then(|| exploration::module(outcome, &path)).flatten() {
+            self.write(&path, text.as_bytes())?;
+            self.out.info(Code::ExplorationWritten, &format!("Trace exploration spec path: {}", path.display()));
+        }
+        Ok(())
+    }
+
+    /// Writes a file, and creates its directory if necessary.
+    fn write(&self, path: &Path, content: &[u8]) -> Result<(), Status> {
+        let created = fs::create_dir_all(super::files::directory(path));
+        created.and_then(|()| destinations::write(path, content)).map_err(|error| self.fail_to_write(path, error))
+    }
+
+    fn fail_to_write(&self, path: &Path, cause: impl std::fmt::Display) -> Status {
+        self.fail(&format!("Cannot write {}: {cause}", path.display()))
     }
 
     /// Tells the user how to resume a search that has stopped. After a complete search, removes its checkpoint.

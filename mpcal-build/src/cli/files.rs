@@ -11,7 +11,7 @@ use mpcal_compiler::Source;
 use similar::TextDiff;
 
 use super::{report, watch, Exit, MessageFormat};
-use crate::Config;
+use crate::{destinations, Config};
 
 /// The way in which `fmt`, `pluscal` or `tla` delivers the new contents that it has computed for a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -97,6 +97,21 @@ pub(super) fn apply_update(update: &FileUpdate<'_>, mode: UpdateMode, format: Me
             None,
         )),
         UpdateMode::Replace => write(update.path, &new, format),
+    }
+}
+
+/// Registers the files of a command's output flags. Fails if one of them would replace an input.
+pub(super) fn add_outputs(paths: &[&Option<PathBuf>], format: MessageFormat) -> Result<(), Exit> {
+    paths.iter().copied().flatten().try_for_each(|path| {
+        destinations::add_output(path).map_err(|error| report::error(format, Some(path), &error.to_string(), None))
+    })
+}
+
+/// Completes the outputs of a command that would end with `exit`, and returns its final status.
+pub(super) fn conclude(exit: Exit, format: MessageFormat) -> Exit {
+    match destinations::finish() {
+        Err(message) if exit != Exit::Usage => exit.max(report::error(format, None, &message, None)),
+        Ok(()) | Err(_) => exit,
     }
 }
 

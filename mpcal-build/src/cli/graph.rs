@@ -76,7 +76,7 @@ fn quoted(text: &str) -> String {
 pub(super) fn write(file: &Path, dot: &str) -> Result<(), String> {
     let Some(format) = ["svg", "png", "pdf"].into_iter().find(|format| file.extension().is_some_and(|e| e == *format))
     else {
-        return fs::write(file, dot).map_err(|error| error.to_string());
+        return crate::destinations::write(file, dot).map_err(|error| error.to_string());
     };
     let source = tempfile::NamedTempFile::new().and_then(|source| fs::write(&source, dot).map(|()| source));
     let source = source.map_err(|error| error.to_string())?;
@@ -86,5 +86,5 @@ pub(super) fn write(file: &Path, dot: &str) -> Result<(), String> {
     if !drawn.status.success() {
         return Err(format!("Graphviz `dot` failed: {}", String::from_utf8_lossy(&drawn.stderr).trim_end()));
     }
-    fs::write(file, drawn.stdout).map_err(|error| error.to_string())
+    crate::destinations::write(file, drawn.stdout).map_err(|error| error.to_string())
 }

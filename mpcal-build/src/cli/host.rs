@@ -11,6 +11,7 @@ use mpcal_values::Value;
 use serde_json::json;
 
 use super::MessageFormat;
+use crate::destinations;
 
 /// The maximum size of a file that a specification can read (1 GiB).
 const MAX_FILE_BYTES: u64 = 1 << 30;
@@ -48,17 +49,20 @@ impl ProcessHost {
 impl Host for ProcessHost {
     fn print(&self, line: &str) {
         // A closed output must not stop the search.
-        let _ = match (self.print_file.as_ref(), self.format) {
+        let written = match (self.print_file.as_ref(), self.format) {
             (Some(mut file), _) => file.write_all(format!("{line}\n").as_bytes()),
             (None, MessageFormat::Human) => writeln!(io::stdout(), "{line}"),
             // Standard output is reserved for the report, which is one JSON document.
             (None, MessageFormat::Json) => writeln!(io::stderr(), "{}", json!({ "print": line })),
         };
+        destinations::record("the output of `Print`", written);
     }
 
     fn read_file(&self, path: &str) -> Result<Vec<u8>, String> {
         let mut bytes = Vec::new();
-        let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
+        let read = destinations::add_input(Path::new(path))
+            .and_then(|()| File::open(path))
+            .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
         match read {
             Ok(len) if len as u64 > MAX_FILE_BYTES => Err(format!("cannot read {path}: it is larger than 1 GiB")),
             Ok(_) => Ok(bytes),

@@ -147,5 +147,6 @@ pub(super) fn check_destination(path: Option<&Path>, format: MessageFormat) -> R
 /// Writes the page of `document` to `path`.
 pub(super) fn write(path: &Path, document: &Document, format: MessageFormat) -> Result<(), Exit> {
     check_destination(Some(path), format)?;
-    std::fs::write(path, document.html()).map_err(|error| report::error(format, Some(path), &error.to_string(), None))
+    crate::destinations::write(path, document.html())
+        .map_err(|error| report::error(format, Some(path), &error.to_string(), None))
 }

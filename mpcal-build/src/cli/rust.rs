@@ -36,6 +36,10 @@ pub(super) struct Rust {
 
 impl Rust {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
+        if let Err(exit) = super::files::add_outputs(&[&self.output], format) {
+            return exit;
+        }
+
         let mut config = config.clone();
         config.untyped(self.untyped);
         self.invariant.iter().for_each(|name| {

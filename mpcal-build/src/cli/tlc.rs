@@ -63,7 +63,10 @@ impl Tlc {
             return Err(report::error(format, Some(&self.file), "not a valid file name", None));
         };
         page::check_destination(self.html.as_deref(), format)?;
+        super::files::add_outputs(&[&self.html], format)?;
         let tools = TlaTools::find(self.tlc_jar.as_deref(), &config.include, format)?;
+        crate::destinations::add_input(&tools.jar)
+            .map_err(|e| report::error(format, Some(&tools.jar), &e.to_string(), None))?;
         let mut config = self.crashes.apply(config);
         if let Some([_, named]) = self.arguments.windows(2).find(|pair| pair[0] == "-config") {
             // TLC runs in the model's directory, and adds the extension if it is missing.

@@ -147,6 +147,7 @@ impl Trace {
 impl Check {
     fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         super::page::check_destination(self.html.as_deref(), format)?;
+        super::files::add_outputs(&[&self.html, &self.itf], format)?;
         let recording = self.logs.read(format)?;
         let compilation = report::compile(config, &self.file, format, |c| c.checkable_model().is_some())?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
@@ -306,6 +307,8 @@ enum Input {
 
 /// Opens `path`, which may be a pipe. A step log can be large, so it is not read into memory.
 fn open(path: &Path) -> io::Result<Input> {
+    crate::destinations::add_input(path)?;
+
     let (mut file, mut bytes) = (BufReader::with_capacity(1 << 16, File::open(path)?), Vec::new());
     if file.fill_buf()?.starts_with(b"mpcal") {
         return Ok(Input::Log(Box::new(file)));

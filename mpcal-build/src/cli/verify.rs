@@ -194,6 +194,11 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
+        let outputs = [&self.checkpoint, &self.dump, &self.itf, &self.html, &self.test, &self.graph];
+        if let Err(exit) = super::files::add_outputs(&outputs, format) {
+            return exit;
+        }
+
         let config = &mut self.crashes.apply(config);
         config.scenario.has_endless_faults = self.simulate;
         if let (Some(flag), Some(1..)) = (self.archetype_flag(), config.scenario.crashes) {
@@ -328,7 +333,7 @@ impl Verify {
                 interrupt: Some(&limits::INTERRUPTED),
             },
             spill: limits::spill(self.memory.map(|memory| memory.as_u64()), self.spill_directory()).map(divide),
-            dump: self.dump.clone(),
+            dump: self.dump.as_deref().map(crate::destinations::stage),
             keep: self.checkpoint.clone().map(|file| Checkpoint { file, resume: self.resume }),
             way: match self.depth_first {
                 Some(bound) => Strategy::DepthFirst(bound),

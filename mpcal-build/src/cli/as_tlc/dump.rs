@@ -1,4 +1,4 @@
-//! The files of TLC's `-dump dot` and `-dumpTrace json`.
+//! The files of TLC's `-dump dot` and `-dumpTrace`.
 
 use std::collections::hash_map::{Entry, HashMap};
 use std::collections::VecDeque;
@@ -6,13 +6,11 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use mpcal_check::{ComponentValue, Report, Specification, State, StateStatus, System, Verdict, Worker};
+use mpcal_check::{Report, Specification, StateStatus, System, Verdict, Worker};
 use mpcal_values::Value;
 use serde_json::{json, Map, Value as Json};
 
-use super::flags::DotStyle;
-use super::messages::extent;
-use super::verdict::Outcome;
+use super::flags::{DotStyle, TraceFormat};
 
 /// The number of colours in the Graphviz scheme `paired12`.
 const COLOUR_COUNT: usize = 12;
@@ -23,6 +21,7 @@ pub(super) fn graph(system: &Specification, report: &Report, path: &Path, style:
     let (worker, initial) = (system.worker().map_err(|e| e.0)?, system.initial().map_err(|e| e.0)?);
     let initial = initial.chunks(system.width().max(1)).map(<[u32]>::to_vec).collect();
     let write = || {
+        crate::destinations::check(path)?;
         let mut out = BufWriter::new(File::create(path)?);
         writeln!(out, "strict digraph DiskGraph {{\nnode [shape=box,style=rounded]")?;
         if style.is_colorized {
@@ -94,41 +93,21 @@ fn action_name(label: &str) -> &str {
     label.split_once('(').map_or(label, |(name, _)| name)
 }
 
-/// Returns the counterexample as TLC's `CounterExample` record in JSON, or `None` if there is no counterexample.
-pub(super) fn trace(outcome: &Outcome<'_>) -> Option<Json> {
-    let (states, back_to) = match &outcome.report.verdict {
-        Verdict::Holds => return None,
-        Verdict::Violated(_, states) => (states, None),
-        Verdict::Unmet(_, states, back_to) => (states, *back_to),
-    };
-    let names: Vec<_> = states.first()?.components.iter().map(|variable| &variable.name).collect();
-    let mut nodes: Vec<_> = (1..).zip(states).map(|(n, state)| json!([n, state_to_json(state)])).collect();
-    // The last state of a cycle is an earlier one, and has that state's number.
-    if let Some(back_to) = back_to {
-        nodes[states.len() - 1] = nodes[back_to].clone();
-    }
-    let action = |state: &State| {
-        let label = state.step.as_ref().map_or("", |(_, label)| label);
-        let location = outcome.traces().action_span(label).map(|span| {
-            let (module, [line, column, end_line, end_column]) = extent(outcome.compilation.sources(), span);
-            json!({
-                "beginLine": line, "beginColumn": column, "endLine": end_line, "endColumn": end_column, "module": module,
-            })
-        });
-        json!({ "name": action_name(label), "location": location })
-    };
-    let actions: Vec<_> =
-        nodes.windows(2).zip(&states[1..]).map(|(pair, to)| json!([pair[0], action(to), pair[1]])).collect();
-    nodes.truncate(states.len() - usize::from(back_to.is_some()));
-    Some(json!({ "counterexample": { "action": actions, "state": nodes }, "vars": names }))
-}
+/// Returns the content of a file with the counterexample of `verdict`, or `None` if there is no counterexample.
+pub(super) fn trace(system: &Specification, verdict: &Verdict, format: TraceFormat) -> Option<Result<Vec<u8>, String>> {
+    let counterexample = system.counterexample(verdict)?;
+    let names = verdict.states().first()?.components.iter().map(|variable| &*variable.name);
 
-fn state_to_json(state: &State) -> Json {
-    let variables = state.components.iter().filter_map(|variable| match &variable.value {
-        ComponentValue::Value(value) => Some((variable.name.clone(), to_json(value))),
-        ComponentValue::Process(..) => None,
-    });
-    Json::Object(variables.collect())
+    Some(match format {
+        TraceFormat::Json => {
+            let names: Vec<_> = names.collect();
+            Ok(json!({ "counterexample": to_json(&counterexample), "vars": names }).to_string().into_bytes())
+        }
+        TraceFormat::Binary => {
+            let names = Value::Set(names.map(|name| Value::Str(name.into())).collect());
+            system.serialize(&Value::record([("counterexample", counterexample), ("vars", names)]))
+        }
+    })
 }
 
 /// Encodes a value as TLC's module `Json` does: sets become arrays, and functions become objects.

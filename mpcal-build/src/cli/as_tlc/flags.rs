@@ -4,6 +4,14 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::{Duration, SystemTime};
 
+use super::properties::Properties;
+
+/// The Java class that starts TLC.
+pub(super) const MAIN_CLASS: &str = "tlc2.TLC";
+
+/// The size of the largest set that TLC enumerates by default.
+const MAX_SET_SIZE: u64 = 1_000_000;
+
 /// The text of `-help`.
 pub(super) const HELP: &str = "
 Usage: mpcal-build as-tlc [FLAGS] MODULE[.tla]
@@ -18,11 +26,14 @@ Usage: mpcal-build as-tlc [FLAGS] MODULE[.tla]
   -depth N              end each walk after N steps (default: 100)
   -seed N               seed the walks and the random operators
   -dfid N               search depth-first, up to N states deep
-  -coverage N           print how often each action was taken, at the end
+  -coverage N           print the states that each action has generated, every N minutes
   -dump FILE            write all states to FILE.dump
-  -dump dot[,actionlabels][,colorize] FILE
+  -dump dot[,actionlabels][,colorize][,snapshot] FILE
                         write the state graph to FILE.dot
-  -dumpTrace json FILE  write the counterexample as JSON
+  -dumpTrace json|tlc FILE
+                        write the counterexample as JSON, or for TLC's -loadTrace
+  -generateSpecTE       write a module that replays the counterexample
+  -teSpecOutDir PATH    write that module to this directory or file
   -difftrace            show only the variables that change in each step
   -metadir DIR          put checkpoints and spilled states in DIR
   -checkpoint N         save checkpoints, unless N is 0
@@ -33,35 +44,34 @@ Usage: mpcal-build as-tlc [FLAGS] MODULE[.tla]
   -suppressMessages N,… leave out the messages with these codes, except errors
   -DTLA-Library=DIRS    look for modules in DIRS, as in TLA_LIBRARY and the directories of -cp
   -Dtlc2.TLC.stopAfter=N  stop after N seconds
+  -Dtlc2.tool.queue.IStateQueue=StateDeque
+                        expand the latest state first, on one thread
   --allow-commands      let operators such as IOExec run commands
 
-Ignored: -modelcheck -cleanup -gzip -terse -view -debug -noGenerateSpecTE -noTE -noTEBin -teSpecOutDir
-  -fp -fpmem -fpbits -aril -lncheck -maxSetSize, and the other options of the Java launcher";
+Ignored: -modelcheck -cleanup -gzip -terse -debug -noTEBin -fp -fpmem -fpbits, and the other
+  options that cannot change the result";
 
 /// The flags without a value that cannot affect the result.
-const IGNORED: [&str; 12] = [
+const IGNORED: [&str; 11] = [
     "-modelcheck",
     "-cleanup",
     "-gzip",
     "-terse",
-    "-view",
     "-debug",
-    "-noGenerateSpecTE",
-    "-noTE",
+    "-noGenerateSpecTEBin",
+    "-server",
     "-noTEBin",
     "-ea",
     "-enableassertions",
-    "tlc2.TLC",
+    MAIN_CLASS,
 ];
 
 /// The flags with one value that cannot affect the result.
-const IGNORED_WITH_VALUE: [&str; 8] =
-    ["-fp", "-fpmem", "-fpbits", "-aril", "-lncheck", "-maxSetSize", "-teSpecOutDir", "-jar"];
+const IGNORED_WITH_VALUE: [&str; 4] = ["-fp", "-fpmem", "-fpbits", "-jar"];
 
 /// The flags of TLC that are not implemented, each with what to do instead.
-const REFUSED: [(&str, &str); 5] = [
+const REFUSED: [(&str, &str); 4] = [
     ("-postCondition", "list the operator under POSTCONDITION in the configuration"),
-    ("-generateSpecTE", "use -dumpTrace json FILE"),
     ("-loadTrace", "run TLC itself"),
     ("-debugger", "use `mpcal-build walk` to step through the specification"),
     ("-messagesAsErrors", "run TLC itself"),
@@ -72,6 +82,14 @@ const REFUSED: [(&str, &str); 5] = [
 pub(super) struct DotStyle {
     pub(super) has_action_labels: bool,
     pub(super) is_colorized: bool,
+    pub(super) has_snapshot: bool,
+}
+
+/// A format of `-dumpTrace`.
+#[derive(Clone, Copy)]
+pub(super) enum TraceFormat {
+    Json,
+    Binary,
 }
 
 /// The settings that TLC's command line selects.
@@ -98,11 +116,18 @@ pub(super) struct Flags {
     /// The maximum number of steps of a depth-first search, or `None` for another strategy.
     pub(super) depth_first: Option<u64>,
     pub(super) stop_after: Option<Duration>,
-    pub(super) has_coverage: bool,
+    /// The interval between two reports of coverage, or `None` if there are none.
+    pub(super) coverage: Option<Duration>,
     pub(super) dump: Option<PathBuf>,
     pub(super) dot: Option<(PathBuf, DotStyle)>,
-    /// The file for the counterexample in JSON.
-    pub(super) trace: Option<PathBuf>,
+    /// The files for the counterexample.
+    pub(super) traces: Vec<(PathBuf, TraceFormat)>,
+    /// `Some(true)` after `-generateSpecTE`, and otherwise `Some(false)` after `-noGenerateSpecTE`.
+    wants_exploration: Option<bool>,
+    pub(super) exploration_path: Option<PathBuf>,
+    pub(super) properties: Properties,
+    /// The warnings about flags that have another effect than in TLC.
+    pub(super) warnings: Vec<&'static str>,
     pub(super) shows_only_changes: bool,
     pub(super) metadir: Option<PathBuf>,
     pub(super) saves_checkpoints: bool,
@@ -121,10 +146,17 @@ impl Flags {
         // As in TLC, each run has a different seed unless one is given.
         let seed = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_nanos() as i64);
         let mut flags = Self { workers: 1, depth: 100, seed, ..Self::default() };
+
+        // Java reads two variables before its arguments, and one after them.
+        flags.properties.read_variable("JAVA_TOOL_OPTIONS");
+        flags.properties.read_variable("JDK_JAVA_OPTIONS");
         let mut rest = Arguments(arguments);
         while let Some(argument) = rest.next() {
             flags.read(argument, &mut rest)?;
         }
+        flags.properties.read_variable("_JAVA_OPTIONS");
+        flags.apply_properties()?;
+
         flags.library.extend(std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths));
         flags.library.retain(|path| path.is_dir());
         if flags.module.as_os_str().is_empty() && !flags.wants_help {
@@ -136,6 +168,48 @@ impl Flags {
             return Err("-continue, -dump and -recover cannot be combined with -simulate or -dfid.".to_owned());
         }
         Ok(flags)
+    }
+
+    fn apply_properties(&mut self) -> Result<(), String> {
+        self.properties.check()?;
+        self.library.splice(0..0, self.properties.get("TLA-Library").into_iter().flat_map(std::env::split_paths));
+        if let Some(seconds) = self.properties.get("tlc2.TLC.stopAfter").filter(|seconds| *seconds != "-1") {
+            self.stop_after = Some(Duration::from_secs(number("-Dtlc2.TLC.stopAfter", seconds)?));
+        }
+
+        if self.uses_stack() {
+            if self.recover.is_some() {
+                return Err("-recover cannot be combined with StateDeque, which has no checkpoints.".to_owned());
+            }
+            if std::mem::take(&mut self.saves_checkpoints) {
+                self.warnings.push("-checkpoint has no effect, because StateDeque has no checkpoints.");
+            }
+            self.workers = 1;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if the search is that of `StateDeque`.
+    pub(super) fn uses_stack(&self) -> bool {
+        self.properties.selects_stack() && self.walks.is_none() && self.depth_first.is_none()
+    }
+
+    /// Returns `true` if a counterexample is written as a trace exploration module.
+    pub(super) fn generates_exploration(&self) -> bool {
+        self.wants_exploration.unwrap_or(self.exploration_path.is_some())
+    }
+
+    /// Returns the copy of the state graph that `-dump dot,snapshot` asks for.
+    pub(super) fn snapshot(&self) -> Option<PathBuf> {
+        let (graph, _) = self.dot.as_ref().filter(|(_, style)| style.has_snapshot)?;
+        Some(format!("{}_snapshot.dot", graph.with_extension("").display()).into())
+    }
+
+    /// Returns the files that the flags name as outputs.
+    pub(super) fn outputs(&self) -> impl Iterator<Item = PathBuf> + '_ {
+        let graph = self.dot.iter().map(|(path, _)| path);
+        let traces = self.traces.iter().map(|(path, _)| path);
+        graph.chain(traces).chain(&self.dump).chain(&self.user_file).cloned().chain(self.snapshot())
     }
 
     /// Applies `flag`, and takes its values from `rest`.
@@ -162,7 +236,13 @@ impl Flags {
             "-depth" => self.depth = u64::try_from(rest.number::<i64>(flag)?).unwrap_or(u64::MAX),
             "-seed" => self.seed = rest.number(flag)?,
             "-dfid" => self.depth_first = Some(rest.number::<u64>(flag)?.saturating_sub(1)),
-            "-coverage" => self.has_coverage = rest.number::<u64>(flag).map(|_| true)?,
+            "-coverage" => self.coverage = Some(Duration::from_secs(rest.number::<u64>(flag)?.saturating_mul(60))),
+            "-generateSpecTE" => {
+                rest.take_if(|value| value == "nomonolith");
+                self.wants_exploration = Some(true);
+            }
+            "-teSpecOutDir" => self.exploration_path = Some(rest.value(flag)?.into()),
+            "-lncheck" | "-maxSetSize" | "-aril" | "-view" => self.read_unapplied(flag, rest)?,
             "-dump" => self.read_dump(rest)?,
             "-difftrace" => self.shows_only_changes = true,
             "-metadir" => self.metadir = Some(rest.value(flag)?.into()),
@@ -177,19 +257,13 @@ impl Flags {
             }
             "-h" | "-help" | "--help" => self.wants_help = true,
             "-cp" | "-classpath" => self.library.extend(std::env::split_paths(rest.value(flag)?)),
-            _ if flag.eq_ignore_ascii_case("-dumpTrace") => match rest.value(flag)? {
-                format if format.eq_ignore_ascii_case("json") => self.trace = Some(rest.value(flag)?.into()),
-                format => return Err(format!("-dumpTrace {format} is not implemented: use -dumpTrace json.")),
-            },
+            _ if flag.eq_ignore_ascii_case("-dumpTrace") => self.read_trace(rest)?,
+            _ if flag.eq_ignore_ascii_case("-noGenerateSpecTE") || flag.eq_ignore_ascii_case("-noTE") => {
+                self.wants_exploration.get_or_insert(false);
+            }
             _ if IGNORED.iter().any(|ignored| ignored.eq_ignore_ascii_case(flag)) || flag.starts_with("-X") => {}
             _ if IGNORED_WITH_VALUE.contains(&flag) => _ = rest.value(flag)?,
-            _ if flag.starts_with("-D") => match flag.split_once('=') {
-                Some(("-DTLA-Library", paths)) => self.library.extend(std::env::split_paths(paths)),
-                Some((name @ "-Dtlc2.TLC.stopAfter", seconds)) => {
-                    self.stop_after = Some(Duration::from_secs(number(name, seconds)?));
-                }
-                _ => {}
-            },
+            _ if flag.starts_with("-D") => self.properties.read(flag),
             _ if flag.starts_with('-') => {
                 return Err(match REFUSED.iter().find(|(refused, _)| refused.eq_ignore_ascii_case(flag)) {
                     Some((_, advice)) => format!("{flag} is not implemented: {advice}."),
@@ -199,6 +273,33 @@ impl Flags {
             name if self.module.as_os_str().is_empty() => self.module = with_suffix(name, ".tla"),
             name => return Err(format!("more than one input file: {} and {name}", self.module.display())),
         }
+        Ok(())
+    }
+
+    /// Reads a flag that has no effect here, and reports it if it would change TLC's output.
+    fn read_unapplied(&mut self, flag: &str, rest: &mut Arguments<'_>) -> Result<(), String> {
+        let warning = match flag {
+            "-lncheck" if rest.value(flag)?.eq_ignore_ascii_case("off") => {
+                return Err("-lncheck off is not implemented: remove the PROPERTY entries.".to_owned());
+            }
+            "-maxSetSize" if rest.number::<u64>(flag)? < MAX_SET_SIZE => {
+                "-maxSetSize has no effect: a larger set is not an error."
+            }
+            "-aril" if rest.number::<i64>(flag)? != 0 => "-aril has no effect: the walks depend only on -seed.",
+            "-view" => "-view has no effect: use ALIAS to change how states are printed.",
+            _ => return Ok(()),
+        };
+        self.warnings.push(warning);
+        Ok(())
+    }
+
+    fn read_trace(&mut self, rest: &mut Arguments<'_>) -> Result<(), String> {
+        let format = match &*rest.value("-dumpTrace")?.to_lowercase() {
+            "json" => TraceFormat::Json,
+            "tlc" => TraceFormat::Binary,
+            other => return Err(format!("-dumpTrace {other} is not implemented: use json or tlc.")),
+        };
+        self.traces.push((rest.value("-dumpTrace")?.into(), format));
         Ok(())
     }
 
@@ -226,6 +327,7 @@ impl Flags {
             match &*option.to_lowercase() {
                 "actionlabels" => style.has_action_labels = true,
                 "colorize" => style.is_colorized = true,
+                "snapshot" => style.has_snapshot = true,
                 "strict" => {}
                 _ => return Err(format!("-dump dot,{option} is not implemented.")),
             }

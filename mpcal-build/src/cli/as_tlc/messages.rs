@@ -15,6 +15,7 @@ pub(super) enum Code {
     General = 1000,
     OutOfMemory = 1001,
     WrongArguments = 1102,
+    InitialStateFailed = 2102,
     AssumptionFalse = 2104,
     AssumptionFailed = 2105,
     InvariantViolatedInitially = 2107,
@@ -55,7 +56,9 @@ pub(super) enum Code {
     ModeDepthFirst = 2271,
     PostconditionFalse = 2404,
     PostconditionFailed = 2405,
-    CoverageHeading = 2774,
+    ExplorationWritten = 2501,
+    CoverageAction = 2772,
+    CoverageInitial = 2773,
     ParsingFailed = 3002,
     ConfigurationUnreadable = 5001,
 }
@@ -101,8 +104,7 @@ impl Printer {
 
     /// Prints text that is not a numbered message.
     pub(super) fn line(&self, text: &str) {
-        // A closed output must not change the exit code.
-        let _ = writeln!(io::stdout().lock(), "{text}");
+        crate::destinations::record("standard output", writeln!(io::stdout().lock(), "{text}"));
     }
 
     fn message(&self, code: Code, class: Class, prefix: &str, text: &str) {

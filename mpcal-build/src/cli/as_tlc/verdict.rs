@@ -2,10 +2,11 @@
 
 use mpcal_check::{Failure, Phase, Progress, Report, Specification, State, Verdict};
 use mpcal_compiler::{Span, SpecCompilation};
+use mpcal_eval::library::operators;
 use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
 
 use super::flags::Flags;
-use super::messages::{location, now, Code, Printer, Status};
+use super::messages::{extent, location, Code, Printer, Status};
 use crate::cli::limits;
 
 /// A finished search, with everything that is needed to describe it.
@@ -26,16 +27,15 @@ pub(super) struct TracePrinter<'o> {
 }
 
 impl<'o> Outcome<'o> {
-    pub(super) fn traces(&self) -> TracePrinter<'o> {
+    fn traces(&self) -> TracePrinter<'o> {
         let Self { system, compilation, flags, out, .. } = *self;
         TracePrinter { system, compilation, flags, out }
     }
 
-    /// Prints the verdict with its counterexample, and returns the exit code. Without a violation, this first checks
-    /// the postconditions.
+    /// Prints the verdict with its counterexample, and returns the exit code. This also checks the postconditions.
     pub(super) fn print_verdict(&self) -> Status {
-        match &self.report.verdict {
-            Verdict::Holds => self.conclude(),
+        let status = match &self.report.verdict {
+            Verdict::Holds => return self.conclude(),
             Verdict::Violated(failure, states) => self.traces().print_violation(failure.as_ref(), states),
             Verdict::Unmet(name, states, back_to) => {
                 self.out.error(Code::TemporalPropertyViolated, &format!("Temporal property {name} was violated.\n"));
@@ -55,7 +55,36 @@ impl<'o> Outcome<'o> {
                     Status::Liveness
                 }
             }
+        };
+
+        // As in TLC, the violation decides the exit code.
+        self.check_postconditions();
+        status
+    }
+
+    /// Returns `true` if the postconditions hold, and prints the first that fails otherwise.
+    fn check_postconditions(&self) -> bool {
+        let Self { system, report, out, .. } = *self;
+        let Err(failure) = system.check_postconditions(report) else { return true };
+
+        let at = |name: &str| {
+            let all =
+                self.traces().spec().into_iter().flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
+            let body = all.filter(|named| *named.name == *name).find_map(|named| self.traces().body(&named.term));
+            let span = body.map(|body| Span { start: body.location.start, end: body.location.end });
+            span.map(|span| format!(" at {}", location(self.compilation.sources(), span))).unwrap_or_default()
+        };
+        match &failure {
+            Failure::Invariant(name) => {
+                out.error(Code::PostconditionFalse, &format!("Postcondition {name}{} is false.", at(name)));
+            }
+            Failure::Evaluation(name, cause) => {
+                let text = format!("Evaluating postcondition {name}{} failed.\n{cause}", at(name));
+                out.error(Code::PostconditionFailed, &text);
+            }
+            Failure::Property(..) | Failure::Step(_) => out.error(Code::PostconditionFailed, &failure.to_string()),
         }
+        false
     }
 
     /// Prints the verdict of a search that found no violation.
@@ -68,27 +97,7 @@ impl<'o> Outcome<'o> {
         if report.incomplete && limits::is_interrupted() {
             return Status::Interrupted;
         }
-        if let Err(failure) = self.system.check_postconditions(report) {
-            let at = |name: &str| {
-                let all = self
-                    .traces()
-                    .spec()
-                    .into_iter()
-                    .flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
-                let body = all.filter(|named| *named.name == *name).find_map(|named| self.traces().body(&named.term));
-                let span = body.map(|body| Span { start: body.location.start, end: body.location.end });
-                span.map(|span| format!(" at {}", location(self.compilation.sources(), span))).unwrap_or_default()
-            };
-            match &failure {
-                Failure::Invariant(name) => {
-                    out.error(Code::PostconditionFalse, &format!("Postcondition {name}{} is false.", at(name)));
-                }
-                Failure::Evaluation(name, cause) => {
-                    let text = format!("Evaluating postcondition {name}{} failed.\n{cause}", at(name));
-                    out.error(Code::PostconditionFailed, &text);
-                }
-                Failure::Property(..) | Failure::Step(_) => out.error(Code::PostconditionFailed, &failure.to_string()),
-            }
+        if !self.check_postconditions() {
             return Status::Assumption;
         }
         if report.is_exhaustive() {
@@ -105,13 +114,10 @@ impl<'o> Outcome<'o> {
         Status::Success
     }
 
-    /// Prints the coverage, if it was requested, and the final counts. `left` is the number of unexplored states.
+    /// Prints the final counts. `left` is the number of unexplored states.
     pub(super) fn print_statistics(&self, left: u64) {
         let Self { out, flags, .. } = *self;
         let Report { generated, distinct, depth, elapsed, is_by_walks, .. } = *self.report;
-        if flags.has_coverage {
-            self.print_coverage();
-        }
         let phase = if is_by_walks { Phase::Walks } else { Phase::States };
         let is_complete = matches!(self.report.verdict, Verdict::Holds) && !self.report.incomplete;
         let left = if is_complete { 0 } else { left };
@@ -129,17 +135,6 @@ impl<'o> Outcome<'o> {
             out.info(Code::Statistics, &format!("{counts}, {left} states left on queue."));
             out.info(Code::Depth, &format!("The depth of the complete state graph search is {depth}."));
         }
-    }
-
-    fn print_coverage(&self) {
-        self.out.info(Code::CoverageStart, &format!("The coverage statistics at {}", now()));
-        for (_, label, count) in &self.report.taken {
-            self.out.info(Code::CoverageHeading, &self.traces().heading(label));
-            let span = self.traces().action_span(label);
-            let place = span.map_or_else(|| label.clone(), |span| location(self.compilation.sources(), span));
-            self.out.info(Code::CoverageCount, &format!("  {place}: {count}"));
-        }
-        self.out.info(Code::CoverageEnd, "End of statistics.");
     }
 }
 
@@ -163,13 +158,6 @@ impl<'o> TracePrinter<'o> {
         };
         let (code, text, status) = match (failure, states) {
             (None, _) => (Code::Deadlock, "Deadlock reached.".to_owned(), Status::Deadlock),
-            (Some(failure), _) if Specification::is_failed_assertion(failure) => {
-                let message = failure.to_string();
-                let argument = message.split_once("assertion failed: ").map_or(&*message, |(_, argument)| argument);
-                let text =
-                    format!("The first argument of Assert evaluated to FALSE; the second argument was:\n{argument}");
-                (Code::AssertionFailed, text, Status::Assertion)
-            }
             (Some(Failure::Invariant(name)), [initial]) => {
                 let (code, what, status) = match is_invariant(name) {
                     true => (Code::InvariantViolatedInitially, "Invariant", Status::Safety),
@@ -185,16 +173,21 @@ impl<'o> TracePrinter<'o> {
             (Some(Failure::Property(name, _)), _) => {
                 (Code::ActionPropertyViolated, format!("Action property {name} is violated."), Status::Liveness)
             }
-            (Some(Failure::Evaluation(name, cause)), _) if is_invariant(name) => {
-                let text = format!("Evaluating invariant {name} failed.\n{cause}");
+            (Some(failure @ Failure::Evaluation(name, _)), [initial])
+                if name.starts_with("the initial condition") || (is_invariant(name) && self.flags.walks.is_none()) =>
+            {
+                let state = variables(initial, None);
+                let text = format!("{failure}{}\nWhile working on the initial state:\n{state}", self.link(failure));
+                self.out.error(Code::InitialStateFailed, &text);
+                return Status::SpecEvaluation;
+            }
+            (Some(failure @ Failure::Evaluation(name, cause)), _) if is_invariant(name) => {
+                let text = format!("Evaluating invariant {name} failed.\n{cause}{}", self.link(failure));
                 (Code::InvariantFailed, text, Status::InvariantEvaluation)
             }
-            (Some(Failure::Evaluation(name, cause)), _) if self.is_action_property(name) => {
-                let text = format!("Evaluating action property {name} failed.\n{cause}");
-                (Code::ActionPropertyFailed, text, Status::Liveness)
-            }
             (Some(failure @ (Failure::Evaluation(..) | Failure::Step(_))), _) => {
-                (Code::General, failure.to_string(), Status::SpecEvaluation)
+                let (code, text) = self.describe_error(failure);
+                (code, text + &self.link(failure), self.error_status(failure))
             }
         };
         self.out.error(code, &text);
@@ -203,6 +196,54 @@ impl<'o> TracePrinter<'o> {
             self.print_states(states);
         }
         status
+    }
+
+    /// Returns the message for an evaluation error outside the invariants.
+    fn describe_error(&self, failure: &Failure) -> (Code, String) {
+        let message = failure.to_string();
+        match (failure, message.split_once("assertion failed: ")) {
+            (Failure::Evaluation(name, cause), _) if self.is_action_property(name) => {
+                (Code::ActionPropertyFailed, format!("Evaluating action property {name} failed.\n{cause}"))
+            }
+            (_, Some((_, argument))) => {
+                let lead = "The first argument of Assert evaluated to FALSE; the second argument was:";
+                (Code::AssertionFailed, format!("{lead}\n{argument}"))
+            }
+            (_, None) => (Code::General, message),
+        }
+    }
+
+    /// Returns the exit code for an evaluation error outside the invariants.
+    ///
+    /// TLC has no code of its own for an error in a temporal formula, or in an operator that it implements in Java.
+    fn error_status(&self, failure: &Failure) -> Status {
+        use Builtin::{Add, Divide, Interval, Modulo, Multiply, Negate, Power, Subtract};
+
+        let is_in_module = match self.system.failed_term(failure).map(|term| &term.kind) {
+            // An argument of another type never reaches these operators.
+            Some(TermKind::Builtin(Add | Subtract | Multiply | Divide | Modulo | Power | Negate | Interval, _)) => {
+                !failure.to_string().contains("expected an integer")
+            }
+            Some(TermKind::Builtin(builtin, _)) => operators().any(|own| own.builtin == *builtin && own.is_override),
+            _ => false,
+        };
+
+        if Specification::is_failed_assertion(failure) {
+            Status::Assertion
+        } else if is_in_module || matches!(failure, Failure::Evaluation(name, _) if &**name == "a temporal formula") {
+            Status::Error
+        } else {
+            Status::SpecEvaluation
+        }
+    }
+
+    /// With `-tool`, returns a further line with the position of an error, in the form that editors turn into a link.
+    fn link(&self, failure: &Failure) -> String {
+        let Some(term) = self.system.failed_term(failure).filter(|_| self.out.is_tool) else { return String::new() };
+
+        let span = Span { start: term.location.start, end: term.location.end };
+        let (module, [line, column, end_line, end_column]) = extent(self.compilation.sources(), span);
+        format!("\nLine {line}, column {column} to line {end_line}, column {end_column} in {module}")
     }
 
     /// Returns `true` if `name` is an entry of `PROPERTY` that has no liveness part.
@@ -234,7 +275,7 @@ impl<'o> TracePrinter<'o> {
     }
 
     /// Returns the body of the action's definition, which is the location that TLC gives for the step `label`.
-    pub(super) fn action_span(&self, label: &str) -> Option<Span> {
+    fn action_span(&self, label: &str) -> Option<Span> {
         let span = self.system.action_span(label)?;
         if self.compilation.sources().slice(span) != label {
             return Some(span);

@@ -46,10 +46,11 @@ impl Console {
     }
 
     pub(super) fn print(&self, stream: Stream, line: &str) {
-        let _ = match stream {
+        let written = match stream {
             Stream::Stdout => self.write(io::stdout().lock(), line),
             Stream::Stderr => self.write(io::stderr().lock(), line),
         };
+        crate::destinations::record("the output of the nodes", written);
     }
 
     fn write(&self, mut output: impl Write + IsTerminal, line: &str) -> io::Result<()> {

@@ -73,7 +73,7 @@ impl Tla {
         }
         let configuration = format!("SPECIFICATION Spec\n{constants}INVARIANT Unexplained\n");
         for (path, text) in [(path.with_extension("cfg"), configuration), (path, module)] {
-            let written = fs::create_dir_all(&self.directory).and_then(|()| fs::write(&path, text));
+            let written = fs::create_dir_all(&self.directory).and_then(|()| crate::destinations::write(&path, text));
             written.map_err(|e| report::error(format, Some(&path), &e.to_string(), None))?;
         }
         Ok(Exit::Success)

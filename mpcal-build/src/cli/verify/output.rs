@@ -33,7 +33,8 @@ pub(super) fn deliver(
         return exit;
     }
     if let Some(error) = &found.unkept {
-        return report::error(format, Some(&flags.file), &format!("cannot save the checkpoint: {error}"), None);
+        let what = if flags.dump.is_some() && flags.checkpoint.is_none() { "dump" } else { "checkpoint" };
+        return report::error(format, Some(&flags.file), &format!("cannot save the {what}: {error}"), None);
     }
     match found.verdict {
         Verdict::Holds if findings.warnings.iter().any(|d| d.severity == Severity::Error) => Exit::Failure,
@@ -69,7 +70,9 @@ pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model
 
 fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {
     let fail = |file: &Path, cause: String| report::error(format, Some(file), &cause, None);
-    let write = |file: &Path, text: String| std::fs::write(file, text).map_err(|error| fail(file, error.to_string()));
+    let write = |file: &Path, text: String| {
+        crate::destinations::write(file, text).map_err(|error| fail(file, error.to_string()))
+    };
     if let Some(file) = &flags.itf {
         let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
         trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;

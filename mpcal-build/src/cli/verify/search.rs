@@ -19,7 +19,7 @@ use crate::cli::compiled::Linked;
 use crate::cli::host::ProcessHost;
 use crate::cli::page::{self, Model};
 use crate::cli::route::{self, Engine, Refusal};
-use crate::cli::{graph, limits, report, Exit, MessageFormat};
+use crate::cli::{files, graph, limits, report, Exit, MessageFormat};
 use crate::Config;
 
 /// The time after `--max-time` at which the process exits even if the search has not returned.
@@ -69,7 +69,7 @@ impl<'r> Run<'r> {
                 let reason = "the time limit was reached; the counts are those of the last progress report";
                 let findings = Findings::stopped(reason.to_owned(), counts, limits::elapsed());
                 let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", format);
-                std::process::exit(printed.err().unwrap_or(Exit::Success) as i32);
+                std::process::exit(files::conclude(printed.err().unwrap_or(Exit::Success), format) as i32);
             });
         }
         Self { flags, config, format, counts, watch }
@@ -229,6 +229,16 @@ impl<'r> Run<'r> {
             }
             Err(exit) => return exit,
         };
+        if !matches!(findings.report.verdict, Verdict::Holds) {
+            // A postcondition can export the counterexample. The violation remains the verdict.
+            match system.check_postconditions(&findings.report) {
+                Ok(()) => {}
+                Err(Failure::Invariant(name)) => {
+                    report::note(self.format, &format!("postcondition {name} is violated too"))
+                }
+                Err(failure) => report::note(self.format, &format!("postcondition {failure}")),
+            }
+        }
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
         (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));

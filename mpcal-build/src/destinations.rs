@@ -1,0 +1,135 @@
+//! The files that the running command writes. None may be an input, and no failed write may end in a success.
+//!
+//! A specification can name a data file at any time, so the inputs are not known in advance. Readers and writers
+//! therefore both register their paths here, and whichever comes second is refused. Files are compared by identity, so
+//! links and other spellings of a path make no difference.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{fs, io};
+
+use same_file::{is_same_file, Handle};
+
+const REPLACES_INPUT: &str = "an output must not replace an input of the command; name another file";
+
+struct Registry {
+    inputs: BTreeSet<PathBuf>,
+    outputs: Vec<PathBuf>,
+    /// The outputs that have turned out to be inputs.
+    refused: Vec<PathBuf>,
+    /// The temporary files of [`stage`], each with its output.
+    staged: Vec<(PathBuf, PathBuf)>,
+    /// The first failure that could not end the command when it occurred.
+    failure: Option<String>,
+}
+
+static REGISTRY: Mutex<Registry> = Mutex::new(Registry {
+    inputs: BTreeSet::new(),
+    outputs: Vec::new(),
+    refused: Vec::new(),
+    staged: Vec::new(),
+    failure: None,
+});
+
+fn registry() -> MutexGuard<'static, Registry> {
+    REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Returns `true` if both paths name one regular file. Devices and pipes have no content to lose.
+fn is_same(one: &Path, other: &Path) -> bool {
+    one.is_file() && other.is_file() && is_same_file(one, other).unwrap_or(false)
+}
+
+/// Registers a file that is about to be read. Fails if it is an output.
+pub(crate) fn add_input(path: &Path) -> io::Result<()> {
+    let mut registry = registry();
+    if registry.inputs.contains(path) {
+        return Ok(());
+    }
+
+    let Some(output) = registry.outputs.iter().find(|output| is_same(output, path)).cloned() else {
+        registry.inputs.insert(path.to_owned());
+        return Ok(());
+    };
+    registry.failure.get_or_insert_with(|| format!("{}: {REPLACES_INPUT}", output.display()));
+    registry.refused.push(output);
+    Err(io::Error::other(REPLACES_INPUT))
+}
+
+/// Registers the file of an output flag. Fails if it is an input or the file of another flag.
+pub(crate) fn add_output(path: &Path) -> io::Result<()> {
+    // In `--dump *.tla`, the first model takes the place of the output, and is never read.
+    let is_source = path.extension().is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|source| own == *source));
+    if is_source && path.exists() {
+        return Err(io::Error::other("an output must not replace a model or a step log; name another file"));
+    }
+    check(path)?;
+
+    let absolute = |path: &Path| std::path::absolute(path).ok();
+    let is_shared = |other: &PathBuf| is_same(path, other) || (!path.exists() && absolute(path) == absolute(other));
+    let mut registry = registry();
+    if registry.outputs.iter().any(is_shared) {
+        return Err(io::Error::other("two flags name this file; give each a file of its own"));
+    }
+    registry.outputs.push(path.to_owned());
+    Ok(())
+}
+
+/// Fails if `path` is one of the inputs so far, including standard input.
+pub(crate) fn check(path: &Path) -> io::Result<()> {
+    let registry = registry();
+    let is_read = registry.inputs.iter().chain(&registry.refused).any(|input| is_same(input, path));
+    let is_redirected = || Handle::from_path(path).is_ok_and(|file| Handle::stdin().is_ok_and(|input| input == file));
+
+    match is_read || (path.is_file() && is_redirected()) {
+        true => Err(io::Error::other(REPLACES_INPUT)),
+        false => Ok(()),
+    }
+}
+
+/// Writes an output file, unless it is an input.
+pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+    check(path)?;
+    fs::write(path, content)
+}
+
+/// Returns the path at which to write `output` during a search. If `output` has content, which the search may yet read,
+/// that is a temporary file, and [`finish`] moves it.
+pub(crate) fn stage(output: &Path) -> PathBuf {
+    let has_content = |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    let is_printed = |path: &PathBuf| Handle::from_path(path).ok() == Handle::stdout().ok();
+    let Some(target) = output.canonicalize().ok().filter(|path| has_content(path) && !is_printed(path)) else {
+        return output.to_owned();
+    };
+
+    let temporary = target.with_added_extension(format!("{}.partial", std::process::id()));
+    registry().staged.push((temporary.clone(), target));
+    temporary
+}
+
+/// Remembers the failure of a write that cannot end the command at once. A closed pipe, as after `| head`, is none.
+pub(crate) fn record(destination: &str, written: io::Result<()>) {
+    if let Some(error) = written.err().filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
+        registry().failure.get_or_insert_with(|| format!("cannot write {destination}: {error}"));
+    }
+}
+
+/// Moves the staged files to their places. Returns the message of the first failure since the last call.
+pub(crate) fn finish() -> Result<(), String> {
+    let staged = std::mem::take(&mut registry().staged);
+    for (temporary, output) in staged.iter().filter(|(temporary, _)| temporary.exists()) {
+        let moved = replace(temporary, output).inspect_err(|_| _ = fs::remove_file(temporary));
+        record(&output.display().to_string(), moved);
+    }
+    registry().failure.take().map_or(Ok(()), Err)
+}
+
+fn replace(temporary: &Path, output: &Path) -> io::Result<()> {
+    check(output)?;
+
+    // Renaming alone would also replace a write-protected file.
+    let permissions = fs::OpenOptions::new().write(true).open(output)?.metadata()?.permissions();
+    fs::set_permissions(temporary, permissions)?;
+    fs::rename(temporary, output)
+}

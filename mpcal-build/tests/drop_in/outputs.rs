@@ -1,0 +1,75 @@
+//! Tests that no output flag replaces an input, and that a failed write is never a success.
+
+use std::fs;
+
+use crate::project::Project;
+
+const MODULE: &str = r#"---- MODULE M ----
+EXTENDS Naturals, Json, TLC, Base
+VARIABLE x
+Init == x = 0
+Next == PrintT(x) /\ x' = JsonDeserialize(IF x = 0 THEN "data.json" ELSE "data.dump")[1]
+===="#;
+
+const FILES: [(&str, &str); 7] = [
+    ("M.tla", MODULE),
+    ("Base.tla", "---- MODULE Base ----\n===="),
+    ("M.cfg", "INIT Init NEXT Next"),
+    ("settings", "INIT Init NEXT Next"),
+    ("data.json", "[1]"),
+    ("data.dump", "[0]"),
+    ("A.mpcal", "--mpcal A { variables c = 0; { l: c := 1 } }"),
+];
+
+#[test]
+fn no_output_replaces_an_input() {
+    let project = Project::new(&FILES);
+    fs::hard_link(project.path("Base.tla"), project.path("link")).unwrap();
+
+    for input in ["M.tla", "./settings", "link", "data.json"] {
+        for flag in ["--dump", "--itf", "--graph", "--html"] {
+            project.expect(&format!("verify --config settings {flag} {input} M.tla"), 2, "must not replace");
+        }
+        for flag in ["-userFile", "-dumpTrace json"] {
+            project.expect(&format!("--config settings as-tlc {flag} {input} M"), 255, "must not replace");
+        }
+    }
+    project.expect("as-tlc -dump data M", 255, "must not replace");
+    project.expect("as-tlc -inv x=0 -teSpecOutDir Base.tla M", 12, "must not replace");
+    project.expect("rust --output A.mpcal A.mpcal", 2, "must not replace");
+    project.expect("verify --test A.mpcal A.mpcal", 2, "must not replace");
+    project.expect("trace check --itf data.json A.mpcal data.json", 2, "must not replace");
+    project.expect("verify --dump out --itf ./out M.tla", 2, "two flags");
+
+    for (name, text) in FILES {
+        assert_eq!(fs::read_to_string(project.path(name)).unwrap(), text);
+    }
+    assert_eq!(fs::read_dir(project.path("")).unwrap().count(), FILES.len() + 1);
+}
+
+#[test]
+fn an_output_replaces_an_earlier_output() {
+    let project = Project::new(&FILES);
+    let read = |name| fs::read_to_string(project.path(name)).unwrap();
+    fs::write(project.path("old.dump"), "outdated").unwrap();
+
+    project.expect("as-tlc -dump old -dump dot,snapshot g.dot M", 0, "");
+    assert!(read("old.dump").starts_with("State 1"));
+    assert_eq!(read("g.dot"), read("g_snapshot.dot"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
+fn a_failed_write_is_not_a_success() {
+    let project = Project::new(&FILES);
+    project.expect("as-tlc -userFile /dev/full M", 255, "No space left");
+    project.expect("as-tlc -continue -inv x=0 -dumpTrace tlc /dev/full M", 255, "No space left");
+    project.expect("verify --dump /dev/full M.tla", 2, "No space left");
+
+    for (arguments, code) in [("as-tlc M", 255), ("verify M.tla", 2), ("--help", 2)] {
+        let full = fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
+        let output = command.args(arguments.split(' ')).current_dir(project.path("")).stdout(full).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{arguments}");
+    }
+}
