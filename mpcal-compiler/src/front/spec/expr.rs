@@ -6,7 +6,7 @@ use std::sync::Arc;
 use mpcal_eval::spec::{Binder, Builtin, ChoiceOrder, Definition, LocalId, Parameter, Term, TermKind, Update};
 use mpcal_values::Value;
 
-use super::modules::{differs_from_declaration, never_defined, Resolver};
+use super::modules::{differs_from_declaration, never_defined, recursive_parameters, Resolver};
 use super::program::{location, term, EntityKind};
 use super::reference::{declared, Target};
 use crate::base::diagnostic::Diagnostic;
@@ -249,7 +249,8 @@ impl Resolver<'_> {
                 Unit::Recursive(names) => {
                     for (name, arity) in names {
                         let text = declared(name, *arity);
-                        pending.push((text, name.span, self.bind(text, name.span, vec![0; *arity])));
+                        let parameters = recursive_parameters(name, *arity, units);
+                        pending.push((text, name.span, self.bind(text, name.span, parameters)));
                     }
                 }
                 Unit::Definition(text) => self.define_local(text, &mut pending),

@@ -59,6 +59,29 @@ impl Signature {
         Self { level, parameters: vec![Usage { raises_level, ..UNUSED }; parameter_count] }
     }
 
+    /// Adapts the signature of a native operator whose published definition is a placeholder, such as
+    /// `PrintT(out) == TRUE`. SANY ignores the level of each argument that the placeholder does not mention.
+    pub(super) fn follow_published_definition(&mut self, module: &str, name: &str) {
+        let mentioned: &[usize] = match (module, name) {
+            ("TLC", "Print") => &[1],
+            ("TLC", "Assert") | ("TLCExt", "TLCCache") | ("SVG", "NodesOfDirectedMultiGraph") => &[0],
+            ("Randomization", "RandomSetOfSubsets") => &[0, 2],
+            ("Naturals", "*") | ("TLC", "PrintT" | "TLCGet" | "TLCSet") | ("CSV", _) | ("Statistics", "ChiSquare") => {
+                &[]
+            }
+            ("TLCExt", "TLCGetOrDefault" | "ToTrace" | "TLCDefer" | "TLCFP" | "TLCEvalDefinition") => &[],
+            ("SVG", "SVGElemToString" | "NodeOfRingNetwork") => &[],
+            ("IOUtils" | "Json", _) if ["Serialize", "Deserialize", "Exec"].iter().any(|verb| name.contains(verb)) => {
+                &[]
+            }
+            _ => return,
+        };
+
+        for (at, usage) in self.parameters.iter_mut().enumerate() {
+            usage.raises_level &= mentioned.contains(&at);
+        }
+    }
+
     /// Returns `true` if some argument must not be an action.
     pub(super) fn primes_parameter(&self) -> bool {
         self.parameters.iter().any(|usage| usage.limit < Level::Action)

@@ -161,7 +161,7 @@ impl Resolver<'_> {
                 self.program.modules[id].names.insert(name, Member { entity, is_local: false });
             }
         }
-        text.units.iter().for_each(|unit| self.unit(unit));
+        text.units.iter().for_each(|unit| self.unit(unit, &text.units));
         for native in natives {
             let Some(member) = self.program.modules[id].names.get(native.name).copied() else { continue };
             let entity = self.program.entity_mut(member.entity);
@@ -170,6 +170,9 @@ impl Resolver<'_> {
                 && matches!(entity.kind, EntityKind::Defined(_))
             {
                 entity.kind = EntityKind::Native(native.builtin);
+            }
+            if entity.module == id && is_built_in {
+                entity.signature.follow_published_definition(native.module, native.name);
             }
         }
         let pending = self.program.entities[first_entity..].iter().filter(|e| matches!(e.kind, EntityKind::Pending));
@@ -272,7 +275,8 @@ impl Resolver<'_> {
         entity
     }
 
-    fn unit(&mut self, unit: &Unit) {
+    /// Resolves `unit`, which is one of the module's `units`.
+    fn unit(&mut self, unit: &Unit, units: &[Unit]) {
         match unit {
             Unit::Constants(names) => {
                 names.iter().for_each(|(name, arity)| self.declaration(name, *arity, EntityKind::Constant))
@@ -280,7 +284,8 @@ impl Resolver<'_> {
             Unit::Variables(names) => names.iter().for_each(|name| self.declaration(name, 0, EntityKind::Variable)),
             Unit::Recursive(names) => {
                 for (name, arity) in names {
-                    self.declare(declared(name, *arity), name.span, vec![0; *arity], EntityKind::Pending, false);
+                    let parameters = recursive_parameters(name, *arity, units);
+                    self.declare(declared(name, *arity), name.span, parameters, EntityKind::Pending, false);
                 }
             }
             Unit::Definition(definition) => self.define(definition),
@@ -500,11 +505,27 @@ impl Resolver<'_> {
     }
 }
 
+/// Returns the arity of each parameter of an operator that `RECURSIVE` declares with `count` parameters.
+///
+/// The declaration cannot show an operator parameter, so the arities come from the definition among `units`. SANY
+/// requires only that the last parameter is an ordinary one.
+pub(super) fn recursive_parameters(name: &Name, count: usize, units: &[Unit]) -> Vec<usize> {
+    let of_definition = |unit: &Unit| {
+        let Unit::Definition(text) = unit else { return None };
+        let is_match = text.parameters.len() == count && declared(&text.name, count) == declared(name, count);
+        is_match.then(|| text.parameters.iter().map(|(_, arity)| *arity).collect::<Vec<_>>())
+    };
+
+    let arities = units.iter().find_map(of_definition).filter(|arities| arities.last() == Some(&0));
+    arities.unwrap_or_else(|| vec![0; count])
+}
+
 pub(super) fn never_defined(name: Symbol, span: Span) -> Diagnostic {
     Diagnostic::error("unknown-name", span, format!("`{name}` is declared `RECURSIVE` but never defined"))
 }
 
 pub(super) fn differs_from_declaration(name: &Name, declaration: Span, arity: usize) -> Diagnostic {
     Diagnostic::error("arity", name.span, format!("the parameters of `{}` differ from its declaration", name.text))
-        .and(declaration, format!("it is declared with {}", count_of(arity, "ordinary parameter")))
+        .and(declaration, format!("it is declared with {}", count_of(arity, "parameter")))
+        .help("give both the same number of parameters, of which the last must not be an operator")
 }
