@@ -16,6 +16,7 @@ mod behaviours;
 mod components;
 mod cycle;
 mod dead_ends;
+mod definedness;
 mod evaluator;
 mod formulas;
 pub(crate) mod monitor;
@@ -37,6 +38,7 @@ use self::behaviours::reader::GraphReader;
 use self::behaviours::BehaviourGraph;
 use self::components::CycleFinder;
 pub(crate) use self::dead_ends::CutOff;
+use self::definedness::TotalPredicates;
 use self::evaluator::{Evaluator, Halt, Valuation};
 use self::formulas::Quantifier::{All, Any};
 use self::formulas::{FormulaId, Formulas};
@@ -136,6 +138,7 @@ type Checked = Result<Option<Lasso>, (Failure, Option<u32>)>;
 struct LivenessChecker {
     formulas: Formulas,
     valuation: Valuation,
+    total: TotalPredicates,
     fairness: Vec<Fairness>,
     /// The acceptance condition for those temporal assumptions on which the prefix of a behaviour has no effect.
     assumed: FormulaId,
@@ -169,6 +172,7 @@ impl LivenessChecker {
         Ok(Self {
             formulas,
             valuation: Valuation::default(),
+            total: TotalPredicates::new(system, properties),
             fairness: system.fairness(),
             assumed,
             violations,
@@ -224,7 +228,9 @@ impl LivenessChecker {
             fairness.extend(self.fairness.get(usize::from(n)).map(|own| self.formulas.fairness(n, own.is_strong)));
         }
         let fairness = self.formulas.junction(All, &fairness);
-        let evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
+        let mut evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
+        self.total.evaluate(&mut evaluator)?;
+
         let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness, self.finds_cut_offs)?;
         for (index, (name, formula)) in self.violations.iter().enumerate() {
             *at = index;

@@ -174,7 +174,7 @@ impl<'a, W: Worker> Evaluator<'a, W> {
     }
 
     #[inline]
-    fn atom(&mut self, atom: Atom, step: Step) -> Result<bool, Halt> {
+    pub(super) fn atom(&mut self, atom: Atom, step: Step) -> Result<bool, Halt> {
         let graph = self.graph;
         let (predicate, is_edge) = match atom {
             Atom::Enabled(n) => return Ok(graph.steps(step.from)?.any(|step| graph.fair(step).contains(&n))),
