@@ -4,7 +4,7 @@
 //! calls. It compiles a term in one of several modes:
 //!
 //! * [`value`](Compiler::value) computes the term's value.
-//! * [`member`](Compiler::member) tests membership in a set without building the set.
+//! * [`membership`](Compiler::membership) tests membership in a set without building the set.
 //! * [`action`](Compiler::action) enumerates the assignments of the next state that satisfy a formula.
 //!
 //! Constant terms are evaluated once, and expensive terms get a memo table.
@@ -13,6 +13,7 @@ mod action;
 mod analysis;
 mod assign;
 mod binders;
+mod bounds;
 mod builtins;
 mod calls;
 mod embedding;
@@ -29,7 +30,7 @@ mod temporal;
 
 use std::sync::Arc;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 pub(crate) use self::action::{Action, Goal, Label};
 use self::analysis::{Analysis, Level};
@@ -74,6 +75,12 @@ pub(crate) struct Compiler<'s> {
     term_count: usize,
     /// The variables that an enclosing term has already found to be unchanged.
     unchanged: Vec<usize>,
+    /// The addresses of the actions and guards that make up the next-state relation.
+    enumerated: HashSet<usize>,
+    /// The bindings of the local names that the terms so far apply as functions.
+    applied: HashSet<usize>,
+    /// `true` while the action of a fairness condition is compiled.
+    is_in_fairness: bool,
     /// The number of calls that have been compiled as named actions.
     named_count: usize,
     pub(crate) probes: Probes,
@@ -114,6 +121,9 @@ impl<'s> Compiler<'s> {
             is_impure: false,
             term_count: 0,
             unchanged: Vec::new(),
+            enumerated: HashSet::default(),
+            applied: HashSet::default(),
+            is_in_fairness: false,
             named_count: 0,
             probes: Probes::default(),
             action_name: Arc::default(),

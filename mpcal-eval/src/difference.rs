@@ -28,6 +28,10 @@ pub enum Difference {
     UnusedFailure,
     /// TLC replaces the user's definition of an operator by a Java implementation.
     JavaOverride,
+    /// A filter that is only tested for membership has a condition that fails for another element.
+    SkippedElement,
+    /// A property quantifies over an empty set.
+    EmptyQuantifier,
 }
 
 impl Difference {
@@ -44,6 +48,8 @@ impl Difference {
         (Self::Shift, "shift"),
         (Self::UnusedFailure, "unused-failure"),
         (Self::JavaOverride, "java-override"),
+        (Self::SkippedElement, "skipped-element"),
+        (Self::EmptyQuantifier, "empty-quantifier"),
     ];
 
     /// Returns the texts of a warning: the message, its reason and the advice.
@@ -99,6 +105,16 @@ impl Difference {
                 "TLC may report an error for a value that this operator does not use",
                 "an argument or an intermediate result cannot be evaluated, and TLC's Java implementation evaluates them all",
                 "make every argument and every step of a fold succeed",
+            ),
+            Self::SkippedElement => (
+                "TLC builds this whole set, and its condition fails for some element",
+                "the search evaluated the condition only for the element whose membership is tested",
+                "make the condition succeed for every element",
+            ),
+            Self::EmptyQuantifier => (
+                "TLC may refuse this property as a tautology",
+                "it quantifies over an empty set, so there is nothing to check",
+                "choose constants for which the set has an element, or remove the property from the configuration",
             ),
             Self::JavaOverride => (
                 "TLC may replace this operator by a Java implementation that gives a different result",

@@ -121,6 +121,7 @@ impl<'s> Builder<'s> {
     /// # Errors
     /// Fails if the formula cannot be reduced to [`Temporal`].
     pub fn temporal(&mut self, term: &'s Term) -> Result<Temporal, Error> {
+        self.compiler.watch_property(Scoped::closed(term));
         self.compiler.temporal(Scoped::closed(term), 0)
     }
 
@@ -129,6 +130,7 @@ impl<'s> Builder<'s> {
     /// # Errors
     /// Fails if the formula has another form.
     pub fn steps(&mut self, term: &'s Term) -> Result<Vec<[usize; 2]>, Error> {
+        self.compiler.watch_property(Scoped::closed(term));
         let obligations = self.compiler.obligations(Scoped::closed(term))?;
         let compile = |obligation| match obligation {
             Obligation::Steps { action, subscript, .. } => Ok([

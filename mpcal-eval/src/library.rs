@@ -75,6 +75,11 @@ impl Module {
 }
 
 impl Native {
+    /// Returns `true` if the number of evaluations of this impure operator can be observed.
+    pub(crate) fn has_output(&self) -> bool {
+        ["Print", "Write", "Serialize", "Exec", "TLCSet"].iter().any(|verb| self.name.contains(verb))
+    }
+
     const fn passing(self, passing: Passing) -> Self {
         Self { passing, ..self }
     }

@@ -5,10 +5,13 @@
 
 mod arguments;
 mod code;
+mod filters;
 mod functions;
+mod huge;
 mod layout;
 mod membership;
 mod memo;
+mod region;
 mod run;
 mod sets;
 mod state;
@@ -22,6 +25,7 @@ use foldhash::{HashMap, HashSet};
 pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
 pub(crate) use self::layout::{Layout, Shape};
 pub(crate) use self::memo::{MemoTables, Site};
+use self::region::Region;
 use self::run::Run;
 pub use self::run::{Options, Statistics};
 pub(crate) use self::sets::Operation;
@@ -113,6 +117,8 @@ pub(crate) struct Machine {
     pub(crate) traced_arguments: Vec<String>,
     /// `true` to fail wherever the generated Rust fails, even if TLC would not evaluate the failing part.
     pub(crate) is_strict: bool,
+    /// `true` while a caller collects values outside the machine, so that no [`Region`] may move them.
+    pub(crate) is_pinned: bool,
     /// `true` to detect differences from TLC.
     pub(crate) is_watching: bool,
     /// The difference that the running operation has noticed.
@@ -167,6 +173,7 @@ impl Machine {
             is_replaying: false,
             traced_arguments: Vec::new(),
             is_strict: false,
+            is_pinned: false,
             is_watching: dialect == Dialect::Rust,
             noticed: None,
             withheld: 0,
@@ -367,14 +374,21 @@ impl Machine {
     }
 
     fn equal_compound(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
-        if one == other {
-            return Ok(true);
-        }
         if one.is_lazy() || other.is_lazy() {
             return self.equal_lazy(one, other);
         }
-        if let Some((one, other)) = self.store.incomparable_parts(one, other) {
+        if one == other {
+            return Ok(true);
+        }
+
+        if let Some((one, other)) =
+            self.store.incomparable_parts(one, other).filter(|(a, b)| !self.are_distinct(*a, *b))
+        {
             return Err(self.incomparable(one, other));
+        }
+        if self.store.has_huge_parts {
+            self.has_huge_part(one)?;
+            self.has_huge_part(other)?;
         }
         if let Some(difference) = self.is_watching.then(|| self.store.refusal(one, other)).flatten() {
             self.notice(difference);

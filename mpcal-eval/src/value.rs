@@ -9,6 +9,7 @@ mod exchange;
 mod heap;
 mod names;
 mod order;
+mod reclaim;
 mod shared;
 mod store;
 mod text;
@@ -16,6 +17,7 @@ mod transfer;
 
 pub(crate) use self::exchange::Exchange;
 pub(crate) use self::names::Names;
+pub(crate) use self::reclaim::Generation;
 pub(crate) use self::shared::{SharedStore, SharedValues, Unstorable};
 pub(crate) use self::store::{Store, Symbolic};
 pub use self::transfer::ValueCodec;

@@ -8,7 +8,7 @@
 
 use std::sync::Arc;
 
-use super::analysis::Level;
+use super::analysis::{address, Level};
 use super::builtins::junction;
 use super::scope::emptying;
 use super::{solutions, Compiler, Scoped, NO_CASE};
@@ -50,6 +50,8 @@ pub(super) struct Mode {
     is_unwritten: bool,
     /// `true` if only choices and calls enclose the term, so that a call here names the action.
     is_outermost: bool,
+    /// `true` if a later conjunct has an output.
+    pub(super) precedes_output: bool,
 }
 
 /// The name of an action in reports.
@@ -73,7 +75,12 @@ impl Goal {
 
 impl Mode {
     pub(super) fn new(goal: Goal) -> Self {
-        Self { goal, is_unwritten: goal == Goal::Successors, is_outermost: goal == Goal::Successors }
+        Self {
+            goal,
+            is_unwritten: goal == Goal::Successors,
+            is_outermost: goal == Goal::Successors,
+            precedes_output: false,
+        }
     }
 
     /// Returns the mode for a term that may run after any other.
@@ -182,7 +189,9 @@ impl<'s> Compiler<'s> {
         if let Err(code) = self.count_term(t) {
             return Action::Test(code);
         }
-        if self.level(t) < mode.goal.level() {
+
+        self.enumerated.extend((mode.goal == Goal::Successors).then(|| address(t.term)));
+        if self.level(t) < mode.goal.level() && !self.needs_backtracking(t, mode) {
             return Action::Test(if mode.goal == Goal::Successors { self.guard(t) } else { self.value(t) });
         }
         let (location, always) = (t.term.location, || Code::Constant(ValueId::TRUE));
@@ -192,7 +201,9 @@ impl<'s> Compiler<'s> {
             TermKind::Exists(binders, body) => {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.alternative(body, mode);
-                choice(location, mode.goal, Arc::default(), move |m, next| bounds.any(m, |m| body.run(m, next)))
+                choice(location, mode.goal, Arc::default(), move |m, next| {
+                    bounds.any_reclaiming(m, |m| body.run(m, next))
+                })
             }
             TermKind::ForAll(binders, body) => self.universal_action(t, binders, body, mode.inner()),
             TermKind::Case(arms, other) => {
@@ -224,7 +235,9 @@ impl<'s> Compiler<'s> {
         match builtin {
             Builtin::And => {
                 let (mut mode, mut actions) = (nested, Vec::new());
-                for part in operands.iter().map(|part| t.with(part)) {
+                let last_output = operands.iter().rposition(|part| self.summary(t.with(part)).has_output);
+                for (at, part) in operands.iter().map(|part| t.with(part)).enumerate() {
+                    mode.precedes_output = nested.precedes_output || Some(at) < last_output;
                     let action = self.action(part, mode);
                     let is_branch = matches!(action, Action::Branch(_));
                     actions.push(if is_branch { self.memoized_action(part, action, mode) } else { action });
@@ -356,7 +369,9 @@ impl<'s> Compiler<'s> {
         });
         let body = match body {
             Action::Test(test) => {
-                let all = move |m: &mut Machine| Ok(ValueId::boolean(!bounds.any(m, |m| Ok(!test.truth(m)?))?));
+                let all = move |m: &mut Machine| {
+                    Ok(ValueId::boolean(!bounds.any_conjunct::<false>(m, |m| Ok(!test.truth(m)?))?))
+                };
                 return Action::Test(Code::at(t.term.location, all));
             }
             body => body,
@@ -378,7 +393,7 @@ impl<'s> Compiler<'s> {
         }
         Action::branch(t.term.location, move |m, next| {
             let mut frames = Vec::new();
-            bounds.any(m, |m| {
+            bounds.any_conjunct::<false>(m, |m| {
                 frames.push(m.locals[frame.locals.clone()].to_vec());
                 Ok(false)
             })?;

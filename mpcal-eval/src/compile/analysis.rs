@@ -23,6 +23,8 @@ pub(super) struct Summary {
     pub(super) level: Level,
     /// `true` if every evaluation must happen, because of a side effect or a result that varies.
     pub(super) is_impure: bool,
+    /// `true` if an evaluation may print, write a file, run a command or set a register.
+    pub(super) has_output: bool,
     /// `true` if a part is evaluated in the next state, even inside `ENABLED`.
     pub(super) has_prime: bool,
     pub(super) has_enabled: bool,
@@ -48,6 +50,7 @@ impl Summary {
         Self {
             level: self.level.max(other.level),
             is_impure: self.is_impure || other.is_impure,
+            has_output: self.has_output || other.has_output,
             has_prime: self.has_prime || other.has_prime,
             has_enabled: self.has_enabled || other.has_enabled,
             has_loop: self.has_loop || other.has_loop,
@@ -267,8 +270,13 @@ impl Analysis {
             TermKind::Builtin(Builtin::Native(id), _) => match library::native(*id).effect {
                 Effect::Cheap => node,
                 Effect::Pure => Summary { has_loop: true, ..node },
-                Effect::Impure => Summary { is_impure: true, ..node },
-                Effect::Stateful => Summary { is_impure: true, level: Level::State, ..node },
+                Effect::Impure => Summary { is_impure: true, has_output: library::native(*id).has_output(), ..node },
+                Effect::Stateful => Summary {
+                    is_impure: true,
+                    has_output: library::native(*id).has_output(),
+                    level: Level::State,
+                    ..node
+                },
             },
             _ => node,
         })

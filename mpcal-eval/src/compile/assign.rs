@@ -132,7 +132,7 @@ impl<'s> Compiler<'s> {
             let set = set.run(m).and_then(|set| m.as_set(set))?;
             let (set, mark) =
                 (if is_subset { m.store.symbolic(Symbolic::PowerSet, &[set]) } else { set }, m.state.mark());
-            m.any(set, |m, element| {
+            m.any_reclaiming(set, |m, element| {
                 let is_done = m.write_node(variable, element).and_then(|()| {
                     mark_assigned(m, variable);
                     next(m)

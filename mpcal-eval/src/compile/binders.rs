@@ -4,58 +4,13 @@ use std::sync::Arc;
 
 use super::action::{Action, Mode};
 use super::analysis::Level;
+use super::bounds::Bounds;
 use super::scope::Scope;
 use super::{builtins, Compiler, Scoped};
-use crate::machine::{Closure, Code, ErrorKind, Eval, Machine, Pattern, Site, Size};
+use crate::difference::Difference;
+use crate::machine::{Closure, Code, Eval, Machine, Pattern, Site, Size};
 use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
-use crate::value::{Symbolic, ValueId};
-
-/// The compiled bounds of a quantifier.
-pub(super) struct Bounds(Vec<(Pattern, Code)>);
-
-impl Bounds {
-    /// Binds the names to each combination of elements and calls `visit`, until it returns `true`. Returns `true` if it
-    /// did. As in TLC, the first name changes fastest.
-    #[inline(always)]
-    pub(super) fn any(&self, m: &mut Machine, mut visit: impl FnMut(&mut Machine) -> Eval<bool>) -> Eval<bool> {
-        if let [(pattern, set)] = &self.0[..] {
-            let set = set.run(m)?;
-            return m.any(set, |m, element| {
-                pattern.bind(m, element)?;
-                visit(m)
-            });
-        }
-        let (mut few, mut many) = ([ValueId::NONE; 4], Vec::new());
-        let sets = few.get_mut(..self.0.len()).unwrap_or_else(|| {
-            many.resize(self.0.len(), ValueId::NONE);
-            &mut many
-        });
-        for ((_, code), set) in self.0.iter().zip(&mut *sets) {
-            *set = code.run(m)?;
-            if *set == m.store.empty_set && !m.is_strict {
-                return Ok(false);
-            }
-        }
-        self.nested(m, sets, &mut visit)
-    }
-
-    fn nested(
-        &self,
-        m: &mut Machine,
-        sets: &[ValueId],
-        visit: &mut impl FnMut(&mut Machine) -> Eval<bool>,
-    ) -> Eval<bool> {
-        let Some((last, others)) = sets.split_last() else { return visit(m) };
-        m.any(*last, |m, element| {
-            self.0[others.len()].0.bind(m, element)?;
-            if others.is_empty() {
-                visit(m)
-            } else {
-                self.nested(m, others, visit)
-            }
-        })
-    }
-}
+use crate::value::{Kind, Symbolic, ValueId};
 
 impl<'s> Compiler<'s> {
     pub(super) fn pattern(&mut self, binder: &Binder, scope: &mut Scope) -> Pattern {
@@ -98,7 +53,7 @@ impl<'s> Compiler<'s> {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.loop_body(body);
                 Code::at(location, move |m| {
-                    Ok(ValueId::boolean(bounds.any(m, |m| Ok(body.truth(m)? == is_exists))? == is_exists))
+                    Ok(ValueId::boolean(bounds.any_reclaiming(m, |m| Ok(body.truth(m)? == is_exists))? == is_exists))
                 })
             }
             TermKind::Map(binders, body) => {
@@ -106,7 +61,7 @@ impl<'s> Compiler<'s> {
                 let body = self.loop_body(body);
                 Code::at(location, move |m| {
                     let start = m.stack.len();
-                    bounds.any(m, |m| {
+                    bounds.any_reclaiming(m, |m| {
                         let element = body.forced(m)?;
                         m.stack.push(element);
                         m.check_size((m.stack.len() - start) as u64 / 16).map(|()| false)
@@ -115,7 +70,10 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Choose(binder, body, order) => self.choose(t, binder, body, *order),
-            TermKind::Filter(binder, body) => self.filter(t, binder, body),
+            TermKind::Filter(binder, body) => {
+                let set = self.value(t.with(&binder.set));
+                self.filter(t, set, binder, body, false)
+            }
             TermKind::Function(binders, body) => self.function(t, binders, body, false),
             _ => self.value(t),
         }
@@ -129,7 +87,7 @@ impl<'s> Compiler<'s> {
         Code::at(location, move |m| {
             let (set, mut chosen) = (set.run(m)?, ValueId::NONE);
             let holds = |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
-            let is_found = m.any(set, |m, element| {
+            let is_found = m.any_reclaiming(set, |m, element| {
                 chosen = element;
                 holds(m, element)
             })?;
@@ -137,6 +95,8 @@ impl<'s> Compiler<'s> {
                 let set = m.excerpt(set);
                 return Err(m.fail(format!("no element of {set} satisfies the condition of this CHOOSE")));
             }
+
+            m.check_filter(set)?;
             if may_warn {
                 m.watch_choice(order, [set, chosen], &holds)?;
             }
@@ -145,14 +105,21 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the body of a filter, a function or a thunk, and returns it with its index in [`Machine::closures`].
-    pub(super) fn closure(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Arc<Closure>, usize) {
+    pub(super) fn closure(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+        is_eager: bool,
+    ) -> (Arc<Closure>, usize) {
         let ((pattern, code, mut facts), frame) = self.framed(|own| {
             let (pattern, scope) = own.argument_pattern(binders, t.scope);
             let body = Scoped { term: body, scope };
             (pattern, own.loop_body(body), own.facts(body))
         });
         facts.locals.retain(|local| !frame.locals.contains(&(*local as usize)));
-        let closure = Arc::new(Closure { pattern, body: code, captured: facts.locals, cells: facts.cells, frame });
+        let closure =
+            Arc::new(Closure { pattern, body: code, captured: facts.locals, cells: facts.cells, frame, is_eager });
         self.machine.closures.push(closure.clone());
         (closure, self.machine.closures.len() - 1)
     }
@@ -171,17 +138,25 @@ impl<'s> Compiler<'s> {
         builtins::product(t.term.location, ValueId::SEQUENCE, sets)
     }
 
-    fn filter(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term) -> Code {
-        let (set, summary) = (self.value(t.with(&binder.set)), self.summary(t));
-        let (closure, index) = self.closure(t, std::slice::from_ref(binder), body);
-        Code::at(t.term.location, move |m| {
-            let set = set.run(m).and_then(|set| m.as_set(set))?;
-            if !set.is_set() && (m.size(set) == Size::Infinite || m.defers_elements(set) && !summary.is_impure) {
-                let items = m.capture(set, index);
-                return Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant));
-            }
+    /// Compiles `{x \in set : body}`. `is_tested` is `true` if the result is only tested for membership.
+    ///
+    /// If TLC holds `set` symbolically, it evaluates `body` only for the elements that it needs. The result is then
+    /// symbolic if it is only tested, if `set` is large, or if `body` has no value for some element.
+    pub(super) fn filter(
+        &mut self,
+        t: Scoped<'s>,
+        set: Code,
+        binder: &'s Binder,
+        body: &'s Term,
+        is_tested: bool,
+    ) -> Code {
+        let summary = self.summary(t);
+        let has_symbolic_form = self.is_symbolic_in_tlc(t.with(&binder.set));
+        let (closure, index) = self.closure(t, std::slice::from_ref(binder), body, false);
+
+        let build = move |m: &mut Machine, set| {
             let start = m.stack.len();
-            m.any(set, |m, element| {
+            m.any_reclaiming(set, |m, element| {
                 closure.pattern.bind(m, element)?;
                 if closure.body.truth(m)? {
                     m.stack.push(element);
@@ -189,6 +164,29 @@ impl<'s> Compiler<'s> {
                 Ok(false)
             })?;
             Ok(m.finish_sorted_set(start))
+        };
+
+        Code::at(t.term.location, move |m| {
+            let set = set.run(m).and_then(|set| m.as_set(set))?;
+            let is_listed = !has_symbolic_form && (set.is_set() || m.is_listed_in_tlc(set));
+
+            if is_tested && m.is_strict {
+                // The generated Rust evaluates the condition only for the tested element.
+                if is_listed && m.is_watching && !summary.is_impure && m.catch(|m| build(m, set))?.is_err() {
+                    m.notice(Difference::SkippedElement);
+                }
+            } else if is_listed {
+                return build(m, set);
+            } else if !is_tested && (!m.defers_elements(set) || summary.is_impure && m.size(set) != Size::Infinite) {
+                match m.catch(|m| build(m, set))? {
+                    Ok(filtered) => return Ok(filtered),
+                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise(error)),
+                    Err(_) => {}
+                }
+            }
+
+            let items = m.capture(set, index);
+            Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant || summary.is_impure))
         })
     }
 
@@ -196,10 +194,11 @@ impl<'s> Compiler<'s> {
     /// has no value at some point, because TLC evaluates a function only where it is applied.
     pub(super) fn function(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, is_lazy: bool) -> Code {
         let (domain, summary) = (self.domain(t, binders), self.summary(t));
-        let (closure, index) = self.closure(t, binders, body);
+        let is_eager = !is_lazy && !binders.iter().any(|binder| self.is_symbolic_in_tlc(t.with(&binder.set)));
+        let (closure, index) = self.closure(t, binders, body, is_eager);
         let tabulate = move |m: &mut Machine, domain| {
             let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
-            m.any(domain, |m, key| {
+            m.any_reclaiming(domain, |m, key| {
                 closure.pattern.bind(m, key)?;
                 let value = closure.body.forced(m)?;
                 m.stack.push(value);
@@ -212,14 +211,55 @@ impl<'s> Compiler<'s> {
             if !is_lazy && (domain.is_set() || !m.defers_elements(domain)) {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
-                    Err(error) if summary.is_impure || m.is_strict || error.kind == ErrorKind::Assertion => {
-                        return Err(m.raise(error))
-                    }
+                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise(error)),
                     Err(_) => {}
                 }
             }
             let items = m.capture(domain, index);
             Ok(m.store.closure(Symbolic::Function, &items, summary.level > Level::Constant))
+        })
+    }
+
+    /// Compiles the first operand of `function[key]`. As in TLC, a constructor that is written there or that has effects
+    /// is evaluated only at that key.
+    pub(super) fn applied_function(&mut self, function: Scoped<'s>) -> Code {
+        self.applied.extend(self.passed_binding(function));
+
+        let summary = self.summary(function);
+        let is_constructor = matches!(function.term.kind, TermKind::Function(..));
+        if self.machine.is_strict || !summary.is_impure && !is_constructor {
+            return self.value(function);
+        }
+
+        if let Some(table @ Code::Constant(_)) = summary.is_constant().then(|| self.value(function)) {
+            return table;
+        }
+
+        self.scoped(|own| {
+            // A name that is used only once has no cell, so no other use shares its effects.
+            let mut head = own.head_within(function, &mut 0);
+            while let Some(body) = own.uncached_body(head) {
+                head = own.head_within(body, &mut 0);
+            }
+            match &head.term.kind {
+                TermKind::Function(binders, body) => own.function(head, binders, body, true),
+                _ => own.value(function),
+            }
+        })
+    }
+
+    /// Compiles the term `t`, which is `DOMAIN function`.
+    pub(super) fn domain_of(&mut self, t: Scoped<'s>, function: Scoped<'s>) -> Code {
+        // TLC caches a local name, so the function stays unbuilt if its first use has only applied it.
+        let is_built = self.passed_binding(function).is_none_or(|binding| !self.applied.contains(&binding));
+        let function = self.value(function);
+
+        Code::at(t.term.location, move |m| {
+            let function = function.run(m)?;
+            if function.kind() == Kind::Symbolic && is_built {
+                m.check_function(function)?;
+            }
+            m.domain(function)
         })
     }
 

@@ -43,7 +43,7 @@ fn unary(location: Location, a: Code, f: impl Fn(&mut Machine, ValueId) -> Eval 
     Code::at(location, move |m| a.run(m).and_then(|a| f(m, a)))
 }
 
-fn binary(
+pub(super) fn binary(
     location: Location,
     [a, b]: [Code; 2],
     f: impl Fn(&mut Machine, ValueId, ValueId) -> Eval + Send + Sync + Copy + 'static,
@@ -152,11 +152,10 @@ impl<'s> Compiler<'s> {
                 Code::at(location, move |m| push_forced(m, &elements).map(|start| m.finish_sequence(start)))
             }
             Builtin::Apply => self.apply_definition(operand(0), operand(1)).unwrap_or_else(|| {
-                binary(location, self.pair(t, operands), |m, function, key| {
-                    m.force(key).and_then(|key| m.apply(function, key))
-                })
+                let operands = [self.applied_function(operand(0)), self.value(operand(1))];
+                binary(location, operands, |m, function, key| m.force(key).and_then(|key| m.apply(function, key)))
             }),
-            Builtin::Domain => unary(location, self.value(operand(0)), Machine::domain),
+            Builtin::Domain => self.domain_of(t, operand(0)),
             Builtin::Union => binary(location, self.pair(t, operands), Machine::union),
             Builtin::Intersection => binary(location, self.pair(t, operands), Machine::intersection),
             Builtin::Difference => binary(location, self.pair(t, operands), Machine::difference),
@@ -259,7 +258,7 @@ impl<'s> Compiler<'s> {
                 let body = self.value(body);
                 Code::at(location, move |m| {
                     let start = m.stack.len();
-                    bounds.any(m, |m| body.run(m).map(|set| m.stack.push(set)).map(|()| false))?;
+                    bounds.any_reclaiming(m, |m| body.run(m).map(|set| m.stack.push(set)).map(|()| false))?;
                     m.finish_union(start)
                 })
             }

@@ -231,7 +231,7 @@ impl<'s> Compiler<'s> {
     /// Compiles an argument that is passed as a thunk once one of its evaluations has been abandoned.
     fn optimistic(&mut self, argument: Scoped<'s>) -> Code {
         let reads_state = self.level(argument) > Level::Constant;
-        let (closure, index) = self.closure(argument, &[], argument.term);
+        let (closure, index) = self.closure(argument, &[], argument.term, false);
         let is_slow = AtomicBool::new(false);
         Code::new(move |m| {
             if !is_slow.load(Ordering::Relaxed) {
@@ -284,7 +284,7 @@ impl<'s> Compiler<'s> {
             function = self.unfold(function, Level::Temporal)?;
         };
         let summary = self.summary(function);
-        if !callee.is_recursive && (summary.is_constant() || summary.is_impure || self.machine.is_strict) {
+        if !callee.is_recursive && (summary.is_constant() || self.machine.is_strict) {
             return None;
         }
         let mut plan = self.plan(function, callee, &[], Level::Temporal);

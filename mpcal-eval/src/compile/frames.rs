@@ -1,9 +1,12 @@
 //! Frame conditions: the variables that every step of an action leaves unchanged.
 //!
-//! A property or a fairness condition tests whether a given step satisfies `\E x \in S : A(x)`. Most steps change a
+//! A fairness condition tests whether a given step satisfies `\E x \in S : A(x)`. Most steps change a
 //! variable that `A` keeps, so testing its frame condition first usually saves the whole loop.
+//!
+//! That would hide an error in the loop, so it is done only for the parts of the next-state relation, which the search
+//! evaluates in every state anyway.
 
-use super::analysis::Level;
+use super::analysis::{address, Level};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Machine, NOW};
 use crate::spec::{Builtin, TermKind};
@@ -16,7 +19,9 @@ impl<'s> Compiler<'s> {
     /// Returns the code that `compile` makes for `t`, preceded by the frame condition if `t` is an action `\E x : A`.
     pub(super) fn with_frame_condition(&mut self, t: Scoped<'s>, compile: impl FnOnce(&mut Self) -> Code) -> Code {
         let summary = self.summary(t);
-        if !matches!(t.term.kind, TermKind::Exists(..)) || summary.level != Level::Action || summary.is_impure {
+        let is_explored = self.is_in_fairness && self.enumerated.contains(&address(t.term));
+        let is_choice = matches!(t.term.kind, TermKind::Exists(..));
+        if !is_explored || !is_choice || summary.level != Level::Action || summary.is_impure {
             return compile(self);
         }
         let mut kept = self.in_new_epoch(false, |own| own.kept_variables(t, &mut { MAX_INSPECTED }));

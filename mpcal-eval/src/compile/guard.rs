@@ -4,11 +4,12 @@
 //! once for each that is true. A guard is therefore compiled to *count* its true alternatives. That gives TLC's errors and
 //! TLC's number of generated states, while each successor is computed only once.
 
-use super::analysis::Level;
+use super::action::{Goal, Mode};
+use super::analysis::{address, is_loop, Level};
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Eval, Machine};
-use crate::spec::{Builtin, TermKind};
+use crate::spec::{Builtin, Dialect, TermKind};
 use crate::value::ValueId;
 
 /// The number at which a count saturates.
@@ -46,6 +47,25 @@ impl<'s> Compiler<'s> {
         })
     }
 
+    /// Returns `true` if the alternatives of the guard `t` must be enumerated one by one, as TLC does.
+    ///
+    /// That is observable if an output follows each of them. Inside `ENABLED` it also decides which errors are met, unless
+    /// the next-state relation has the same guard and so meets them all.
+    pub(super) fn needs_backtracking(&mut self, t: Scoped<'s>, mode: Mode) -> bool {
+        // `has_choice` does not look into a definition with effects.
+        let is_compound = matches!(t.term.kind, TermKind::Builtin(Builtin::And, _))
+            || self.callee(t).is_some_and(|(callee, _)| !callee.is_recursive);
+        if is_compound && self.summary(t).has_output {
+            return true;
+        }
+
+        let has_output = mode.precedes_output || self.summary(t).has_output;
+        let is_unexplored = mode.goal == Goal::Enabled
+            && self.machine.store.dialect == Dialect::Tlc
+            && !self.enumerated.contains(&address(t.term));
+        (has_output || is_unexplored) && self.has_choice(t, &mut { MAX_INSPECTED })
+    }
+
     /// Compiles a guard for its truth value. If an alternative after a true one fails, that is only a difference from TLC.
     pub(crate) fn watched_guard(&mut self, t: Scoped<'s>) -> Code {
         let (truth, location) = (self.value(t), t.term.location);
@@ -63,6 +83,8 @@ impl<'s> Compiler<'s> {
     }
 
     /// Returns `true` if `t` has a disjunction or `\E` in a position that TLC treats as a choice.
+    ///
+    /// In TLC's dialect a `\A` counts too, because a guard visits its instances in another order than an expression.
     fn has_choice(&mut self, t: Scoped<'s>, budget: &mut u32) -> bool {
         let Some(left) = budget.checked_sub(1) else { return false };
         *budget = left;
@@ -83,6 +105,7 @@ impl<'s> Compiler<'s> {
                 let mut results = arms.iter().map(|(_, result)| result).chain(other.as_deref());
                 results.any(|result| self.has_choice(t.with(result), budget))
             }
+            TermKind::ForAll(..) if self.machine.store.dialect == Dialect::Tlc => true,
             TermKind::ForAll(binders, body) => {
                 let mut scope = t.scope;
                 binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
@@ -131,14 +154,23 @@ impl<'s> Compiler<'s> {
             TermKind::Exists(binders, body) | TermKind::ForAll(binders, body) => {
                 let is_sum = matches!(t.term.kind, TermKind::Exists(..));
                 let (bounds, body) = self.bounds(t, binders, body);
-                let body = self.counter(body);
+                let has_own_table = !is_sum && self.summary(body).has_loop && !is_loop(body.term);
+                let counter = self.counter(body);
+                let body = if has_own_table { self.memoized(body, counter) } else { counter };
+
                 let code = Code::at(location, move |m| {
                     let mut total = u64::from(!is_sum);
-                    bounds.any(m, |m| {
-                        total =
-                            (if is_sum { total + count(m, &body)? } else { total * count(m, &body)? }).min(MAX_COUNT);
-                        Ok(total == 0 && !is_sum)
-                    })?;
+                    if is_sum {
+                        bounds.any_reclaiming(m, |m| {
+                            total = (total + count(m, &body)?).min(MAX_COUNT);
+                            Ok(false)
+                        })?;
+                    } else {
+                        bounds.any_conjunct::<true>(m, |m| {
+                            total = (total * count(m, &body)?).min(MAX_COUNT);
+                            Ok(total == 0)
+                        })?;
+                    }
                     number(total)
                 });
                 self.memoized(t, code)

@@ -1,32 +1,94 @@
-//! Membership tests that follow the syntax of the set, so that the set is never built.
+//! Membership tests that follow the syntax of the set, so that a union or a filter need not be built.
+//!
+//! As in TLC, every operand of the set is evaluated before the element is searched for. Only the work of combining the
+//! operands is skipped, so a test fails wherever building the set would.
 
-use super::scope::MAX_UNFOLDED_CELLS;
+use super::bounds::Bounds;
+use super::builtins::{binary, push_forced};
+use super::scope::{emptying, MAX_UNFOLDED_CELLS};
 use super::{Compiler, Scoped};
-use crate::machine::Code;
+use crate::machine::{Code, Eval, Machine};
 use crate::spec::{Builtin, Dialect, TermKind};
-use crate::value::{Kind, Symbolic, ValueId};
+use crate::value::{Kind, ValueId};
+
+/// The largest set literal that is searched without building it.
+const MAX_SCANNED_ELEMENTS: usize = 4;
+
+/// The number of terms that are inspected to decide whether TLC builds a set.
+const MAX_INSPECTED: u32 = 200;
+
+/// The compiled operands of a union.
+enum Operands {
+    /// `a \cup b \cup …`.
+    List(Vec<Code>),
+    /// `UNION {e : x \in S}`.
+    Family(Bounds, Code),
+}
+
+impl Operands {
+    /// Evaluates all operands, and runs `work` with the range of the stack that holds them.
+    #[inline(always)]
+    fn with<T>(&self, m: &mut Machine, work: impl FnOnce(&mut Machine, [usize; 2]) -> Eval<T>) -> Eval<T> {
+        let start = m.stack.len();
+        let push = |m: &mut Machine, code: &Code| {
+            let set = code.run(m)?;
+            m.resolve(set).map(|set| m.stack.push(set))
+        };
+        match self {
+            Self::List(codes) => codes.iter().try_for_each(|code| push(m, code))?,
+            Self::Family(bounds, code) => _ = bounds.any(m, |m| push(m, code).map(|()| false))?,
+        }
+
+        let result = work(m, [start, m.stack.len()]);
+        m.stack.truncate(start);
+        result
+    }
+}
 
 impl<'s> Compiler<'s> {
     /// Compiles `element \in set`, or `element \notin set` if `expected` is `false`.
     pub(super) fn membership(&mut self, t: Scoped<'s>, element: Scoped<'s>, set: Scoped<'s>, expected: bool) -> Code {
-        let (element, location) = (self.value(element), t.term.location);
-        let (code, is_cheap) = match self.member_or_value(set) {
-            Ok((local, test)) => {
-                let code = Code::at(location, move |m| {
-                    m.locals[local as usize] = element.run(m)?;
-                    Ok(ValueId::boolean(test.truth(m)? == expected))
+        let location = t.term.location;
+        let element = self.value(element);
+        let mut is_cheap = !self.summary(set).has_loop;
+
+        let code = self.scoped(|own| {
+            let budget = &mut { MAX_UNFOLDED_CELLS };
+            let head = own.head_of_set(set, budget);
+            if let Some(operands) = head.and_then(|head| own.union_operands(head, budget)) {
+                return Code::at(location, move |m| {
+                    let element = element.run(m)?;
+                    let is_member = operands.with(m, |m, sets| m.union_contains(sets, element))?;
+                    Ok(ValueId::boolean(is_member == expected))
                 });
-                (code, !self.summary(set).has_loop)
             }
-            Err(set) => {
-                let is_cheap = !matches!(set, Code::Constant(set) if !self.is_simple_set(set));
-                let code = Code::at(location, move |m| {
-                    let (element, set) = (element.run(m)?, set.run(m)?);
-                    Ok(ValueId::boolean(m.contains(set, element)? == expected))
-                });
-                (code, is_cheap)
+
+            match head.map(|head| (&head.term.kind, head)) {
+                Some((TermKind::Builtin(Builtin::Interval, bounds), head)) => {
+                    let bounds = [0, 1].map(|at| own.value(head.with(&bounds[at])));
+                    Code::at(location, move |m| Ok(ValueId::boolean(is_between(m, &element, &bounds)? == expected)))
+                }
+                Some((TermKind::Builtin(Builtin::Set, members), head))
+                    if members.len() <= MAX_SCANNED_ELEMENTS && own.machine.store.dialect == Dialect::Tlc =>
+                {
+                    let members = own.values(members, head.scope);
+                    Code::at(location, move |m| Ok(ValueId::boolean(is_among(m, &element, &members)? == expected)))
+                }
+                _ => {
+                    let set = head.and_then(|head| own.unbuilt_set(head, budget)).unwrap_or_else(|| {
+                        let set = own.value(set);
+                        is_cheap = !matches!(set, Code::Constant(set) if !own.is_simple_set(set));
+                        set
+                    });
+                    Code::at(location, move |m| {
+                        let element = element.run(m)?;
+                        let set = set.run(m)?;
+                        Ok(ValueId::boolean(m.contains(set, element)? == expected))
+                    })
+                }
             }
-        };
+        });
+
         if is_cheap {
             code
         } else {
@@ -36,143 +98,150 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `subset \subseteq set`.
     pub(super) fn inclusion(&mut self, t: Scoped<'s>, subset: Scoped<'s>, set: Scoped<'s>) -> Code {
-        let (subset, location) = (self.value(subset), t.term.location);
-        let is_built = self.machine.is_strict && matches!(set.term.kind, TermKind::Builtin(Builtin::Interval, _));
-        match if is_built { Err(self.value(set)) } else { self.member_or_value(set) } {
-            Ok((local, test)) => {
-                let code = Code::at(location, move |m| {
-                    let subset = subset.run(m)?;
-                    let is_outside = m.any(subset, |m, element| {
-                        m.locals[local as usize] = element;
-                        Ok(!test.truth(m)?)
-                    });
-                    Ok(ValueId::boolean(!is_outside?))
-                });
-                self.memoized(t, code)
-            }
-            Err(set) => Code::at(location, move |m| {
-                let (subset, set) = (subset.run(m)?, set.run(m)?);
-                m.is_subset(subset, set).map(ValueId::boolean)
-            }),
-        }
-    }
+        let location = t.term.location;
+        let subset = self.value(subset);
 
-    /// Returns a new local and the test of whether its value is in `set`. Returns `Err` with the code of the set if its
-    /// syntax gives no better test than building it.
-    fn member_or_value(&mut self, set: Scoped<'s>) -> Result<(u32, Code), Code> {
-        let local = self.new_local();
-        self.structural_member(set, local, &mut { MAX_UNFOLDED_CELLS }).map(|test| (local, test))
-    }
-
-    /// Compiles the test of whether the value of the local `element` is in `set`.
-    fn member(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Code {
-        self.structural_member(set, element, budget).unwrap_or_else(|code| {
-            Code::at(set.term.location, move |m| {
-                let set = code.run(m)?;
-                m.contains(set, m.locals[element as usize]).map(ValueId::boolean)
-            })
-        })
-    }
-
-    fn structural_member(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Result<Code, Code> {
-        let mut value = None;
-        if self.summary(set).is_constant() {
-            match self.value(set) {
-                folded @ Code::Constant(_) => return Err(folded),
-                expensive => value = Some(expensive),
-            }
-        }
-        let (test, cells) = self.with_cells(|own| {
-            let head = own.head_within(set, budget);
-            own.count_term(head).ok().and_then(|()| own.member_of_form(head, element, budget))
+        let (operands, cells) = self.with_cells(|own| {
+            let budget = &mut { MAX_UNFOLDED_CELLS };
+            let head = own.head_of_set(set, budget)?;
+            own.union_operands(head, budget).or_else(|| Some(Operands::List(vec![own.unbuilt_set(head, budget)?])))
         });
-        test.map(|test| super::scope::emptying(cells, test)).ok_or_else(|| value.unwrap_or_else(|| self.value(set)))
+        let Some(operands) = operands else {
+            let sets = [subset, self.value(set)];
+            return binary(location, sets, |m, subset, set| m.is_subset(subset, set).map(ValueId::boolean));
+        };
+
+        let code = Code::at(location, move |m| {
+            let subset = subset.run(m)?;
+            let has_outsider = operands
+                .with(m, |m, sets| m.any_reclaiming(subset, |m, element| Ok(!m.union_contains(sets, element)?)))?;
+            Ok(ValueId::boolean(!has_outsider))
+        });
+        self.memoized(t, emptying(cells, code))
     }
 
-    /// Compiles the operands of a chain `a \cup b \cup …`.
-    fn union_operands(&mut self, set: Scoped<'s>) -> Vec<Code> {
-        match &set.term.kind {
-            TermKind::Builtin(Builtin::Union, sets) => {
-                sets.iter().flat_map(|s| self.union_operands(set.with(s))).collect()
-            }
-            _ => vec![self.value(set)],
+    /// Unfolds `set` until its form is visible. Returns `None` for a constant, which is better evaluated once.
+    fn head_of_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Scoped<'s>> {
+        // The generated Rust can test membership in a constant that it could not build.
+        if self.summary(set).is_constant() && (!self.machine.is_strict || matches!(self.value(set), Code::Constant(_)))
+        {
+            return None;
         }
+
+        let head = self.head_within(set, budget);
+        self.count_term(head).is_ok().then_some(head)
     }
 
-    fn member_of_form(&mut self, set: Scoped<'s>, element: u32, budget: &mut u32) -> Option<Code> {
-        let (location, value) = (set.term.location, Code::Local(element));
-        Some(match &set.term.kind {
-            // The generated Rust evaluates every operand of a set operator, but does not build a union.
-            TermKind::Builtin(Builtin::Union, _) if self.machine.is_strict => {
-                let union = super::builtins::symbolic(location, Symbolic::Union, None, self.union_operands(set));
-                Code::at(location, move |m| {
-                    let union = union.run(m)?;
-                    m.contains(union, m.locals[element as usize]).map(ValueId::boolean)
-                })
-            }
-            TermKind::Builtin(operator, _) if self.machine.is_strict && *operator != Builtin::Interval => return None,
-            TermKind::Filter(binder, body) => {
-                let mut scope = set.scope;
-                let (is_member, pattern) =
-                    (self.member(set.with(&binder.set), element, budget), self.pattern(binder, &mut scope));
-                let body = self.value(Scoped { term: body, scope });
-                Code::at(location, move |m| {
-                    if !is_member.truth(m)? {
-                        return Ok(ValueId::FALSE);
-                    }
-                    value.forced(m).and_then(|value| pattern.bind(m, value))?;
-                    body.truth(m).map(ValueId::boolean)
-                })
-            }
-            TermKind::Builtin(Builtin::Interval, bounds) => {
-                let [low, high] = [0, 1].map(|at| self.value(set.with(&bounds[at])));
-                Code::at(location, move |m| {
-                    let (range, value) = (low.integer(m)?..=high.integer(m)?, value.forced(m)?);
-                    match m.store.as_integer(value) {
-                        Some(number) => Ok(ValueId::boolean(range.contains(&number))),
-                        None if range.is_empty() => Ok(ValueId::FALSE),
-                        None if value.kind() == Kind::Model => Ok(ValueId::boolean(m.reject_model_value(value))),
-                        None => Err(m.mismatch("an integer", value)),
-                    }
-                })
-            }
-            TermKind::Builtin(Builtin::Union, sets) => {
-                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element, budget));
-                // TLC may test the operands in the other order, so an error counts only if neither has the element.
-                Code::at(location, move |m| match m.catch(|m| one.truth(m))? {
-                    Ok(true) => Ok(ValueId::TRUE),
-                    Ok(false) => other.run(m),
-                    Err(_) if other.truth(m)? => Ok(ValueId::TRUE),
-                    Err(error) => Err(m.raise(error)),
-                })
-            }
-            TermKind::Builtin(operator @ (Builtin::Intersection | Builtin::Difference), sets) => {
-                let [one, other] = [0, 1].map(|at| self.member(set.with(&sets[at]), element, budget));
-                let expected = *operator == Builtin::Intersection;
-                Code::at(location, move |m| Ok(ValueId::boolean(one.truth(m)? && other.truth(m)? == expected)))
-            }
-            TermKind::Builtin(Builtin::Set, elements)
-                if elements.len() <= 4 && self.machine.store.dialect == Dialect::Tlc =>
-            {
-                let elements = self.values(elements, set.scope);
-                Code::at(location, move |m| {
-                    let (start, value) = (super::builtins::push_forced(m, &elements)?, value.forced(m)?);
-                    let (is_member, last) = (m.stack[start..].contains(&value), m.stack[start..].last().copied());
-                    m.stack.truncate(start);
-                    match last.filter(|_| !is_member) {
-                        Some(last) => m.reject_beside(last, value).map(ValueId::boolean),
-                        None => Ok(ValueId::boolean(is_member)),
-                    }
-                })
-            }
-            TermKind::Builtin(Builtin::BigUnion, sets) => {
+    /// Compiles the operands of `set`, or returns `None` if it is not written as a union.
+    fn union_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Operands> {
+        match &set.term.kind {
+            TermKind::Builtin(Builtin::Union, _) => Some(Operands::List(self.chained_operands(set, budget))),
+            TermKind::Builtin(Builtin::BigUnion, sets) if !self.machine.is_strict => {
                 let sets = self.head_within(set.with(&sets[0]), budget);
                 let TermKind::Map(binders, body) = &sets.term.kind else { return None };
                 let (bounds, body) = self.bounds(sets, binders, body);
-                let is_member = self.member(body, element, budget);
-                Code::at(location, move |m| bounds.any(m, |m| is_member.truth(m)).map(ValueId::boolean))
+                Some(Operands::Family(bounds, self.tested_set(body, budget)))
             }
-            _ => return None,
+            _ => None,
+        }
+    }
+
+    /// Compiles the operands of a chain `a \cup b \cup …`.
+    fn chained_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Vec<Code> {
+        match &set.term.kind {
+            TermKind::Builtin(Builtin::Union, sets) => {
+                sets.iter().flat_map(|operand| self.chained_operands(set.with(operand), budget)).collect()
+            }
+            _ if self.machine.is_strict => vec![self.value(set)],
+            _ => vec![self.tested_set(set, budget)],
+        }
+    }
+
+    /// Compiles the value of a set that is only tested for membership.
+    fn tested_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Code {
+        self.scoped(|own| {
+            let unbuilt = own.head_of_set(set, budget).and_then(|head| own.unbuilt_set(head, budget));
+            unbuilt.unwrap_or_else(|| own.value(set))
         })
     }
+
+    /// Compiles `set` so that its filters stay symbolic where TLC's do. Returns `None` if its form allows no such filter.
+    fn unbuilt_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Code> {
+        let (operation, operands): (fn(&mut Machine, ValueId, ValueId) -> Eval, _) = match &set.term.kind {
+            TermKind::Filter(binder, body) => {
+                let base = self.tested_set(set.with(&binder.set), budget);
+                let code = self.filter(set, base, binder, body, true);
+                return Some(self.memoized(set, code));
+            }
+            // The generated Rust builds every operand of a set operator.
+            _ if self.machine.is_strict => return None,
+            TermKind::Builtin(Builtin::Union, operands) => (Machine::union, operands),
+            TermKind::Builtin(Builtin::Intersection, operands) => (Machine::intersection, operands),
+            TermKind::Builtin(Builtin::Difference, operands) => (Machine::difference, operands),
+            _ => return None,
+        };
+
+        let operands = [0, 1].map(|at| self.tested_set(set.with(&operands[at]), budget));
+        Some(binary(set.term.location, operands, operation))
+    }
+
+    /// Returns `true` if the syntax of `set` shows that TLC keeps it symbolic, however small it is. TLC evaluates a filter
+    /// of such a set, or a function over it, only where it is used.
+    pub(super) fn is_symbolic_in_tlc(&mut self, set: Scoped<'s>) -> bool {
+        self.in_new_epoch(false, |own| own.has_symbolic_form(set, &mut { MAX_INSPECTED }))
+    }
+
+    fn has_symbolic_form(&mut self, set: Scoped<'s>, budget: &mut u32) -> bool {
+        let Some(left) = budget.checked_sub(1) else { return false };
+        *budget = left;
+
+        let (set, _) = self.with_cells(|own| own.head(set));
+        let mut is_symbolic = |operand| self.has_symbolic_form(set.with(operand), budget);
+        match &set.term.kind {
+            TermKind::RecordSet(_) => true,
+            TermKind::Filter(binder, _) => is_symbolic(&binder.set),
+            TermKind::Builtin(Builtin::PowerSet | Builtin::Product | Builtin::FunctionSet, _) => true,
+            TermKind::Builtin(Builtin::Union, operands) => operands.iter().any(is_symbolic),
+            TermKind::Builtin(Builtin::Intersection, operands) => operands.iter().all(is_symbolic),
+            TermKind::Builtin(Builtin::Difference, operands) => is_symbolic(&operands[0]),
+            TermKind::Builtin(Builtin::BigUnion, operands) => match &operands[0].kind {
+                TermKind::Builtin(Builtin::Set, members) => members.iter().any(is_symbolic),
+                TermKind::Map(binders, term) => {
+                    let mut scope = set.scope;
+                    binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
+                    self.has_symbolic_form(Scoped { term, scope }, budget)
+                }
+                _ => is_symbolic(&operands[0]),
+            },
+            _ => false,
+        }
+    }
+}
+
+/// Evaluates `element \in low..high`.
+#[inline(always)]
+fn is_between(m: &mut Machine, element: &Code, [low, high]: &[Code; 2]) -> Eval<bool> {
+    let element = element.forced(m)?;
+    let range = low.integer(m)?..=high.integer(m)?;
+
+    match m.store.as_integer(element) {
+        Some(number) => Ok(range.contains(&number)),
+        None if range.is_empty() => Ok(false),
+        None if element.kind() == Kind::Model => Ok(m.reject_model_value(element)),
+        None => Err(m.mismatch("an integer", element)),
+    }
+}
+
+/// Evaluates `element \in {a, b, …}`. As in TLC, the members are compared in the order in which they are written.
+#[inline(always)]
+fn is_among(m: &mut Machine, element: &Code, members: &[Code]) -> Eval<bool> {
+    let element = element.forced(m)?;
+    let start = push_forced(m, members)?;
+
+    let mut is_member = false;
+    for at in start..m.stack.len() {
+        is_member = is_member || m.equal(element, m.stack[at])?;
+    }
+    m.stack.truncate(start);
+    Ok(is_member)
 }

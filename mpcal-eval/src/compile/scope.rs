@@ -348,6 +348,12 @@ impl<'s> Compiler<'s> {
         }
     }
 
+    /// Returns the body of the thunk that `t` names, unless `t` is another term or the thunk has a cell.
+    pub(super) fn uncached_body(&self, t: Scoped<'s>) -> Option<Scoped<'s>> {
+        let Binding::Thunk(thunk) = self.scopes.binding(self.passed_binding(t)?) else { return None };
+        thunk.cell.is_none().then_some(thunk.body)
+    }
+
     /// Unfolds a term until its form is visible. Stops at a term that must be evaluated as a whole because of its effects.
     pub(super) fn head(&mut self, t: Scoped<'s>) -> Scoped<'s> {
         self.head_within(t, &mut { u32::MAX })

@@ -120,8 +120,24 @@ impl<'s> Compiler<'s> {
     pub(super) fn subscripted(&mut self, action: Scoped<'s>, subscript: Scoped<'s>, allows_stuttering: bool) -> Code {
         let (code, unchanged) = (self.value(action), self.unchanged(subscript));
         Code::at(action.term.location, move |m| {
-            Ok(ValueId::boolean(if unchanged.truth(m)? { allows_stuttering } else { code.truth(m)? }))
+            // TLC evaluates the action even on a stuttering step.
+            let holds = code.truth(m)?;
+            Ok(ValueId::boolean(if allows_stuttering {
+                holds || unchanged.truth(m)?
+            } else {
+                holds && !unchanged.truth(m)?
+            }))
         })
+    }
+
+    /// Compiles `<<action>>_subscript` for a fairness condition or a liveness property, in which TLC tests the subscript first.
+    pub(super) fn fair_step(&mut self, action: Scoped<'s>, subscript: Scoped<'s>) -> Code {
+        self.is_in_fairness = true;
+        let code = self.value(action);
+        self.is_in_fairness = false;
+
+        let unchanged = self.unchanged(subscript);
+        Code::at(action.term.location, move |m| Ok(ValueId::boolean(!unchanged.truth(m)? && code.truth(m)?)))
     }
 
     /// Compiles `ENABLED action`, or `ENABLED <<action>>_subscript`, for the `ENABLED` or fairness condition `t`.
@@ -174,11 +190,13 @@ fn successors_of(m: &mut Machine, state: &[ValueId], action: &Action) -> Eval<Ve
     let outer = std::mem::replace(&mut m.state, Registers::new(layout.clone()));
     layout.slots.iter().zip(state).for_each(|(slot, value)| m.state.load(*slot as usize, *value));
     let found = std::cell::RefCell::new(Vec::new());
+    let was_pinned = std::mem::replace(&mut m.is_pinned, true);
     let result = action.run(m, &|m| {
         let values = layout.slots.iter().map(|slot| m.state.values[2 * *slot as usize + NEXT]).collect();
         found.borrow_mut().push((values, m.state.unassigned.clone()));
         Ok(false)
     });
+    m.is_pinned = was_pinned;
     m.state = outer;
     result.map(|_| found.into_inner())
 }

@@ -6,8 +6,9 @@
 use super::analysis::Level;
 use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
+use crate::difference::Difference;
 use crate::machine::{Code, Error, Eval, Machine};
-use crate::spec::{Binder, Builtin, Dialect, Term, TermKind};
+use crate::spec::{Binder, Builtin, Dialect, Location, Term, TermKind};
 use crate::value::ValueId;
 
 /// A formula of linear temporal logic without the next-state operator.
@@ -167,6 +168,39 @@ impl<'s> Compiler<'s> {
         Ok(scopes.into_iter().map(|scope| Scoped { term: body, scope }).collect())
     }
 
+    /// Returns the location of a conjunct of the property `t` that is a `\A` over an empty constant set. TLC refuses such a
+    /// property as a tautology, unless the conjunct belongs to an instance.
+    pub(crate) fn empty_quantifier(&mut self, t: Scoped<'s>) -> Option<Location> {
+        let mut stack = vec![t];
+        while let Some(t) = stack.pop() {
+            match &t.term.kind {
+                TermKind::Call(id, _) if self.spec.definitions[id.0 as usize].name.contains('!') => {}
+                TermKind::Builtin(Builtin::And, parts) => stack.extend(parts.iter().rev().map(|part| t.with(part))),
+                TermKind::ForAll(binders, body)
+                    if binders.iter().all(|b| self.summary(t.with(&b.set)).is_constant()) =>
+                {
+                    let instances = self.expand(t, binders, body).ok()?;
+                    if instances.is_empty() {
+                        return Some(t.term.location);
+                    }
+                    if self.level(t) == Level::Temporal {
+                        stack.extend(instances);
+                    }
+                }
+                _ if self.level(t) == Level::Constant => {}
+                _ => stack.extend(self.unfold(t, Level::Constant)),
+            }
+        }
+        None
+    }
+
+    /// Records a difference from TLC if the property `t` has an [empty quantifier](Self::empty_quantifier).
+    pub(crate) fn watch_property(&mut self, t: Scoped<'s>) {
+        if let Some(location) = self.machine.is_watching.then(|| self.empty_quantifier(t)).flatten() {
+            self.machine.attribute(Difference::EmptyQuantifier, location);
+        }
+    }
+
     /// Splits a specification or a property into its conjuncts.
     pub(crate) fn obligations(&mut self, t: Scoped<'s>) -> Result<Vec<Obligation<'s>>, Error> {
         let (mut found, mut stack) = (Vec::new(), vec![(t, 0)]);
@@ -204,6 +238,11 @@ impl<'s> Compiler<'s> {
 
     /// Translates a temporal formula.
     pub(crate) fn temporal(&mut self, t: Scoped<'s>, mut depth: u32) -> Result<Temporal, Error> {
+        if let TermKind::Builtin(Builtin::ActionAndChange, parts) = &t.term.kind {
+            self.analysis.count_root(t.term);
+            let taken = self.in_new_epoch(false, |own| own.fair_step(t.with(&parts[0]), t.with(&parts[1])));
+            return Ok(Temporal::Predicate(self.add_predicate(t, taken, true)));
+        }
         if self.level(t) < Level::Temporal {
             return Ok(self
                 .constant_truth(t)
@@ -287,7 +326,7 @@ impl<'s> Compiler<'s> {
         let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
         let disabled = Temporal::Predicate(self.add_predicate(t, enabled, false)).negated();
-        let taken = self.in_new_epoch(false, |own| own.subscripted(action, subscript, false));
+        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript));
         let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
         let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };
         Temporal::any([disabled, taken.eventually().always()])

@@ -32,11 +32,14 @@ pub(super) const TABLE: &[Native] = &[
 /// Folds a set in ascending order. `step` receives an element and the result so far.
 #[inline]
 fn fold(m: &mut Machine, base: ValueId, set: ValueId, step: impl Fn(&mut Machine, ValueId, ValueId) -> Eval) -> Eval {
-    let mut result = base;
-    m.any(set, |m, item| {
-        result = step(m, item, result)?;
+    let top = m.stack.len();
+    m.stack.push(base);
+    m.any_reclaiming(set, |m, item| {
+        m.stack[top] = step(m, item, m.stack[top])?;
         Ok(false)
     })?;
+
+    let result = m.stack.swap_remove(top);
     if set.is_set() && m.depends_on_names(set) {
         watch_reversed(m, [base, set, result], &step)?;
     }
@@ -79,7 +82,7 @@ fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 
 fn quantify(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     let mut count = 0;
-    m.any(a[0], |m, item| {
+    m.any_reclaiming(a[0], |m, item| {
         count += i64::from(o[0].test(m, &[item])?);
         Ok(false)
     })?;
@@ -91,7 +94,9 @@ fn fold_function(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     if !m.store.is_sequence(function) && m.depends_on_names(m.store.shape(function)) {
         return fold_function_on_set(m, &[a[0], function, m.store.shape(function)], o);
     }
-    (0..m.store.len(function)).try_fold(a[0], |result, at| o[0].call(m, &[m.store.item(function, at), result]))
+    m.fold_reclaiming(a[0], 0..m.store.len(function), |m, result, at| {
+        o[0].call(m, &[m.store.item(function, at), result])
+    })
 }
 
 fn fold_function_on_set(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
@@ -117,11 +122,13 @@ fn index(_: &Machine, _: ValueId, at: usize) -> ValueId {
 #[inline]
 fn fold_left(m: &mut Machine, a: &[ValueId], step: &Operator, item: Item) -> Eval {
     let sequence = m.explicit_sequence(a[1])?;
-    (0..m.store.len(sequence)).try_fold(a[0], |result, at| step.call(m, &[result, item(m, sequence, at)]))
+    m.fold_reclaiming(a[0], 0..m.store.len(sequence), |m, result, at| step.call(m, &[result, item(m, sequence, at)]))
 }
 
 #[inline]
 fn fold_right(m: &mut Machine, a: &[ValueId], step: &Operator, item: Item) -> Eval {
     let sequence = m.explicit_sequence(a[0])?;
-    (0..m.store.len(sequence)).rev().try_fold(a[1], |result, at| step.call(m, &[item(m, sequence, at), result]))
+    m.fold_reclaiming(a[1], (0..m.store.len(sequence)).rev(), |m, result, at| {
+        step.call(m, &[item(m, sequence, at), result])
+    })
 }

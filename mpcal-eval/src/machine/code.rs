@@ -163,6 +163,8 @@ pub(crate) struct Closure {
     /// The outer cells that the body uses. They are computed again from the captured values.
     pub(crate) cells: Vec<u32>,
     pub(crate) frame: Frame,
+    /// `true` for a function that TLC builds in full if it lists the sets of the binders, unless it is only applied.
+    pub(crate) is_eager: bool,
 }
 
 /// The number of items of a symbolic filter or function that precede the captured values.

@@ -81,6 +81,26 @@ impl Machine {
         self.fail(format!("{key} is not in the domain of {function}"))
     }
 
+    /// Fails if `function` is symbolic and has no value at some key, although TLC would have built it in full.
+    #[cold]
+    pub(crate) fn check_function(&mut self, function: ValueId) -> Eval<()> {
+        if self.store.form(function) != Some(Symbolic::Function) {
+            return Ok(());
+        }
+        let closure = self.store.item(function, 1).as_small().unwrap_or_default() as usize;
+        if closure == UPDATE_CLOSURE {
+            return self.check_function(self.store.item(function, 3));
+        }
+
+        let domain = [self.store.item(function, 0)];
+        let has_several_binders = self.store.form(domain[0]) == Some(Symbolic::Product);
+        let sets = if has_several_binders { &self.store.items(domain[0])[1..] } else { &domain };
+        if self.closures[closure].is_eager && sets.iter().all(|set| self.is_listed_in_tlc(*set)) {
+            self.force(function)?;
+        }
+        Ok(())
+    }
+
     /// Evaluates `DOMAIN function`. The function and the result may be lazy.
     pub(crate) fn domain(&mut self, function: ValueId) -> Eval {
         let (shape, len) = match self.split_shape(function) {
@@ -127,9 +147,11 @@ impl Machine {
     /// Evaluates [`except`](Self::except) for a key outside the domain, on which the generated Rust fails.
     #[cold]
     fn except_outside(&mut self, function: ValueId, key: ValueId) -> Eval {
+        // The search fails for a key of the wrong kind, such as a field of a sequence.
+        let domain = self.domain(function)?;
+        self.contains(domain, key)?;
+
         if self.is_strict {
-            let domain = self.domain(function)?;
-            self.contains(domain, key)?;
             self.notice(Difference::OutsideDomain);
         }
         Ok(function)
@@ -167,7 +189,7 @@ impl Machine {
         let (pattern, captured) = (Pattern::Name(3), vec![0, 1, 2]);
         self.closures.insert(
             UPDATE_CLOSURE,
-            Arc::new(Closure { pattern, body, captured, cells: Vec::new(), frame: Frame::default() }),
+            Arc::new(Closure { pattern, body, captured, cells: Vec::new(), frame: Frame::default(), is_eager: false }),
         );
     }
 }

@@ -1,7 +1,7 @@
 //! The tests `x \in S` and `S \subseteq T`, which follow the form of a symbolic set and never enumerate it.
 
 use super::sets::Operation;
-use super::{Eval, Machine};
+use super::{Error, Eval, Machine};
 use crate::difference::Difference;
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
@@ -15,6 +15,10 @@ impl Machine {
         }
         if self.store.position(set, element).is_some() {
             return Ok(true);
+        }
+
+        if self.store.has_huge_parts {
+            self.check_absent(set, element)?;
         }
         match *self.store.items(set) {
             [first, ..] if self.store.dialect == Dialect::Rust => self.reject_in_rust(set, first, element),
@@ -39,7 +43,7 @@ impl Machine {
     /// Evaluates `element \in set` for a set operator. The generated Rust never fails there if `set` is explicit.
     #[inline]
     pub(super) fn includes(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
-        if self.store.dialect == Dialect::Tlc || !set.is_set() {
+        if self.store.dialect == Dialect::Tlc || !set.is_set() || element.is_lazy() {
             return self.contains(set, element);
         }
         let is_member = self.store.position(set, element).is_some();
@@ -59,8 +63,8 @@ impl Machine {
 
     /// Returns `false`, or fails if TLC cannot compare `element` with `member`, an element of the set that is searched.
     #[cold]
-    pub(crate) fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
-        if self.store.are_comparable_kinds(member, element) {
+    fn reject_beside(&mut self, member: ValueId, element: ValueId) -> Eval<bool> {
+        if self.store.are_comparable_kinds(member, element) || self.are_distinct(member, element) {
             return Ok(false);
         }
         Err(self.incomparable(element, member))
@@ -81,7 +85,7 @@ impl Machine {
         let Some(form) = self.store.form(set) else {
             let element = self.force(element)?;
             return if element.is_lazy() {
-                Ok(self.store.position(set, element).is_some())
+                Ok(self.store.position(set, element).is_some() || self.check_absent(set, element).map(|()| false)?)
             } else {
                 self.contains(set, element)
             };
@@ -119,22 +123,19 @@ impl Machine {
                     self.any(element, |m, member| Ok(!m.contains(item(m, 0), member)?)).map(|is_outside| !is_outside)
                 }
                 element if element.is_set() || element.is_lazy() => self.is_subset(element, item(self, 0)),
+                // Here TLC refuses even a model value.
+                element if self.store.dialect == Dialect::Tlc => Err(self.mismatch("a set", element)),
                 element => self.reject(set, element),
             },
             Symbolic::FunctionSet | Symbolic::Product | Symbolic::Sequences => {
                 self.matches_function(set, form, element)
             }
             Symbolic::Union => {
-                // TLC may test the operands in another order, so an error counts only if no operand has the element.
-                let mut error = None;
-                for at in 0..self.store.len(set) {
-                    match self.catch(|m| m.contains(item(m, at), element))? {
-                        Ok(true) => return Ok(true),
-                        Ok(false) => {}
-                        Err(failure) => error = error.or(Some(failure)),
-                    }
-                }
-                error.map_or(Ok(false), |error| Err(self.raise(error)))
+                let start = self.stack.len();
+                self.stack.extend_from_slice(self.store.items(set));
+                let is_member = self.union_contains([start, self.stack.len()], element);
+                self.stack.truncate(start);
+                is_member
             }
             Symbolic::Intersection | Symbolic::Difference => Ok(self.contains(item(self, 0), element)?
                 && self.contains(item(self, 1), element)? == (form == Symbolic::Intersection)),
@@ -145,6 +146,84 @@ impl Machine {
             }
             Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => Err(self.mismatch("a set", set)),
         }
+    }
+
+    /// Evaluates `element \in a \cup b \cup …` for the operands in this range of the stack.
+    ///
+    /// TLC searches the operands that it lists before those that it holds symbolically. A set of scalars is of the first
+    /// kind. The order matters because a search for an element of the wrong kind is an error.
+    #[inline]
+    pub(crate) fn union_contains(&mut self, [from, to]: [usize; 2], element: ValueId) -> Eval<bool> {
+        self.check_scalar_operands([from, to])?;
+
+        for wants_scalars in [true, false] {
+            for at in from..to {
+                let set = self.stack[at];
+                if self.last_scalar(set).is_some() != wants_scalars {
+                    continue;
+                }
+                match self.catch(|m| m.contains(set, element))? {
+                    Ok(false) => {}
+                    Ok(true) => return Ok(true),
+                    Err(error) => return self.search_other_operands([from, to], set, element, error),
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the greatest element of `set` if that is an interval or an explicit set of scalars.
+    #[inline]
+    fn last_scalar(&self, set: ValueId) -> Option<ValueId> {
+        let is_listed = set.is_set() || self.store.form(set) == Some(Symbolic::Interval);
+        is_listed.then(|| self.store.items(set).last().copied())?.filter(|last| last.kind() < Kind::Set)
+    }
+
+    /// Fails if the dialect cannot form the union of the values in this range of the stack.
+    #[inline]
+    fn check_scalar_operands(&mut self, [from, to]: [usize; 2]) -> Eval<()> {
+        let mut previous: Option<ValueId> = None;
+        for at in from..to {
+            if self.is_strict {
+                self.as_set(self.stack[at])?;
+            }
+
+            let Some(last) = self.last_scalar(self.stack[at]).filter(|last| last.kind() != Kind::Model) else {
+                continue;
+            };
+            match previous.replace(last).filter(|previous| previous.kind() != last.kind()) {
+                Some(previous) if self.store.dialect == Dialect::Tlc => return Err(self.incomparable(previous, last)),
+                Some(_) => self.notice(Difference::Incomparable),
+                None => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Continues [`union_contains`](Self::union_contains) after the search of the operand `failed` has raised `error`.
+    #[cold]
+    fn search_other_operands(
+        &mut self,
+        [from, to]: [usize; 2],
+        failed: ValueId,
+        element: ValueId,
+        error: Error,
+    ) -> Eval<bool> {
+        // The generated Rust accepts a union of sets of different kinds.
+        let is_tolerated = self.store.dialect == Dialect::Rust && !self.has_filter(failed);
+        let may_come_later = self.last_scalar(failed).is_none();
+
+        for at in from..to {
+            let set = self.stack[at];
+            let may_come_first = may_come_later && set.is_set();
+            if (may_come_first || is_tolerated) && self.catch(|m| m.contains(set, element))? == Ok(true) {
+                if !may_come_first {
+                    self.notice(Difference::Incomparable);
+                }
+                return Ok(true);
+            }
+        }
+        Err(self.raise(error))
     }
 
     /// Evaluates `element \in set` for a symbolic set of functions. A split variable is tested part by part.
@@ -166,10 +245,14 @@ impl Machine {
             _ => shape == ValueId::SEQUENCE,
         };
         if !has_domain {
-            // The generated Rust does not compare a record with a non-empty sequence.
+            // Neither TLC nor the generated Rust compares a record with a non-empty sequence.
             let is_record_set = form == Symbolic::Product && first != ValueId::SEQUENCE;
             let is_other_kind = form == Symbolic::Sequences || is_record_set && shape == ValueId::SEQUENCE && len > 0;
-            return if self.is_strict && is_other_kind { self.reject(set, function) } else { Ok(false) };
+            return if (self.is_strict || self.store.dialect == Dialect::Tlc) && is_other_kind {
+                self.reject(set, function)
+            } else {
+                Ok(false)
+            };
         }
         for at in 0..len {
             self.tick()?;
@@ -191,9 +274,13 @@ impl Machine {
 
     /// Evaluates `one \subseteq other`.
     pub(crate) fn is_subset(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        if self.ignores_operand(one) {
+            return Ok(true);
+        }
+
         let (one, other) = (self.as_set(one)?, self.as_set(other)?);
         if one == other {
-            return Ok(true);
+            return self.check_filter(one).map(|()| true);
         }
         let bound = |at| self.store.item(one, at);
         match (self.store.form(one), self.store.form(other)) {
@@ -207,7 +294,8 @@ impl Machine {
             }
             _ => {}
         }
-        let compute = |m: &mut Self| m.any(one, |m, e| Ok(!m.includes(other, e)?)).map(|any| ValueId::boolean(!any));
+        let compute =
+            |m: &mut Self| m.any_reclaiming(one, |m, e| Ok(!m.includes(other, e)?)).map(|any| ValueId::boolean(!any));
         let result = if self.store.reads_state(one) || self.store.reads_state(other) {
             compute(self)
         } else {

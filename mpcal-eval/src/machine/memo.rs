@@ -62,6 +62,8 @@ struct Table {
     predictor: Option<Box<Predictor>>,
     /// The number of insertions since the table last grew.
     insertions: usize,
+    /// The machine's [work](Machine::work) at the latest insertion.
+    written_at: u64,
     /// The number of periods in a row in which the table did not pay.
     strikes: u32,
     /// The hits and misses of the current period, and the work of those misses.
@@ -88,6 +90,8 @@ const PREDICTION_COUNT: usize = 1024;
 /// The marker for a missing register or key set.
 const UNSEEN: u16 = u16::MAX;
 
+/// The number of entry pairs in a new table.
+const MIN_PAIRS: usize = 16;
 /// The largest number of entry pairs in one table, and the largest size of all tables in bytes.
 const MAX_PAIRS: usize = 1 << 19;
 const MAX_BYTES: usize = 192 << 20;
@@ -200,6 +204,15 @@ impl MemoTables {
         }
     }
 
+    /// Empties each table that has had an insertion since the machine had done this much `work`.
+    pub(super) fn forget_since(&mut self, work: u64) {
+        for table in self.tables.iter_mut().filter(|table| table.written_at >= work && !table.entries.is_empty()) {
+            self.bytes -= size_of_val(&table.entries[MIN_PAIRS..]);
+            table.entries = vec![[0; 2]; MIN_PAIRS];
+            table.insertions = 0;
+        }
+    }
+
     /// Removes all entries and predictions.
     pub(crate) fn clear(&mut self) {
         *self = Self { tables: vec![Table::default(); self.tables.len()], ..Self::default() };
@@ -298,6 +311,7 @@ impl Machine {
         let MemoTables { tables, bytes, .. } = &mut self.memo;
         let table = &mut tables[site.table];
         table.insertions += 1;
+        table.written_at = self.work;
         let may_grow = table.entries.len() < if table.strikes > 1 { CACHED_PAIRS / 4 } else { MAX_PAIRS };
         if table.insertions > table.entries.len() && may_grow && *bytes < MAX_BYTES {
             let larger = vec![[0; 2]; table.entries.len() * 2];
@@ -317,7 +331,7 @@ impl Machine {
     fn predict(&mut self, site: &Site, hash: u128, reads: ReadSet) -> usize {
         let reads = reads.intersection(self.state_registers());
         let mut predictor = self.memo.tables[site.table].predictor.take().unwrap_or_else(|| {
-            self.memo.tables[site.table].entries = vec![[0; 2]; 16];
+            self.memo.tables[site.table].entries = vec![[0; 2]; MIN_PAIRS];
             let (selectors, common) = ([[UNSEEN; 2]; SELECTOR_COUNT], [UNSEEN; SELECTOR_COUNT]);
             Box::new(Predictor { selectors, common, predictions: [0; PREDICTION_COUNT] })
         });

@@ -23,11 +23,19 @@ pub(crate) enum Operation {
     Prefix,
     Sortable,
     Absent,
+    HugePart,
+    Candidates,
 }
 
 /// A direct-mapped cache for the results of binary operations on interned values.
 #[derive(Clone, Default)]
 pub(super) struct OperationCache(Vec<[u32; 4]>);
+
+impl OperationCache {
+    pub(super) fn clear(&mut self) {
+        self.0.clear();
+    }
+}
 
 const CACHE_BITS: u32 = 15;
 
@@ -136,7 +144,11 @@ impl Machine {
             Some(_) => SMALL_SET,
         };
         if self.size(set).is_at_most(limit) {
-            return self.explicit_set(set);
+            // TLC does not build the operand, so a filter in it fails only if the result is used in a way that needs it.
+            return match self.catch(|m| m.explicit_set(set))? {
+                Err(error) if self.is_strict => Err(self.raise(error)),
+                built => Ok(built.unwrap_or(set)),
+            };
         }
         Ok(set)
     }
@@ -148,10 +160,31 @@ impl Machine {
         } else if one == self.store.empty_set {
             Ok(other)
         } else if one.is_set() && other.is_set() {
-            self.cached(Operation::Union, [one, other], |m| Ok(m.merge(one, other)))
+            self.cached(Operation::Union, [one, other], |m| m.explicit_union(one, other))
         } else {
             Ok(self.store.symbolic(Symbolic::Union, &[one, other]))
         }
+    }
+
+    /// Returns the union of two non-empty explicit sets.
+    fn explicit_union(&mut self, one: ValueId, other: ValueId) -> Eval {
+        let [left, right] = [one, other].map(|set| self.store.item(set, self.store.len(set) - 1));
+        let has_scalars = left.kind() < Kind::Set || right.kind() < Kind::Set;
+        if self.store.dialect == Dialect::Rust || !has_scalars || self.store.are_comparable_kinds(left, right) {
+            return Ok(self.merge(one, other));
+        }
+
+        if left.kind() < Kind::Set && right.kind() < Kind::Set {
+            return Err(self.incomparable(left, right));
+        }
+        // TLC may hold the set of collections symbolically, and then fails only if it searches the wrong operand.
+        Ok(self.store.symbolic(Symbolic::Union, &[one, other]))
+    }
+
+    /// Returns `true` if `set` is empty, and TLC would therefore not look at the other operand of a set operator.
+    #[inline(always)]
+    pub(super) fn ignores_operand(&self, set: ValueId) -> bool {
+        set == self.store.empty_set && !self.is_strict
     }
 
     /// Returns the union of two explicit sets, by inserting the elements of the smaller one into the larger one.
@@ -177,6 +210,10 @@ impl Machine {
     }
 
     pub(crate) fn intersection(&mut self, one: ValueId, other: ValueId) -> Eval {
+        if self.ignores_operand(one) {
+            return Ok(one);
+        }
+
         let (one, other) = (self.operand(one)?, self.operand(other)?);
         match (one.is_set(), other.is_set()) {
             _ if one == other => Ok(one),
@@ -190,6 +227,10 @@ impl Machine {
     }
 
     pub(crate) fn difference(&mut self, one: ValueId, other: ValueId) -> Eval {
+        if self.ignores_operand(one) {
+            return Ok(one);
+        }
+
         let (one, other) = (self.operand(one)?, self.as_set(other)?);
         if other == self.store.empty_set {
             Ok(one)
@@ -253,7 +294,11 @@ impl Machine {
 
     /// Fails if TLC cannot sort the explicit set, because its elements are of different kinds.
     #[inline]
-    pub(super) fn check_sortable(&mut self, set: ValueId) -> Eval<()> {
+    pub(crate) fn check_sortable(&mut self, set: ValueId) -> Eval<()> {
+        if self.store.has_huge_parts {
+            self.has_huge_part(set)?;
+        }
+
         match *self.store.items(set) {
             [first, .., last] if first.kind() != last.kind() && self.store.dialect == Dialect::Tlc => {
                 let mut others = self.store.items(set).iter().filter(|element| element.kind() != Kind::Model);

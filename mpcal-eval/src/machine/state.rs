@@ -190,6 +190,11 @@ impl Registers {
         }
     }
 
+    /// Forgets the functions that have been built from the slots.
+    pub(super) fn forget_built(&mut self) {
+        self.versions = self.versions.map(|version| version + 1);
+    }
+
     /// Undoes every assignment.
     #[inline(always)]
     pub(crate) fn rewind(&mut self) {

@@ -1,6 +1,6 @@
 //! Symbolic sets and functions: their sizes, streaming enumeration in ascending order, and conversion to explicit values.
 
-use super::{Eval, Failed, Machine};
+use super::{Eval, Failed, Machine, Region};
 use crate::value::{Symbolic, ValueId};
 
 /// The largest number of elements of an explicit set, or of keys of an explicit function, that is built from a
@@ -51,7 +51,7 @@ fn power(base: u64, exponent: u64) -> u64 {
 }
 
 /// A callback for the elements of a set, which returns `true` to stop the enumeration.
-type Visitor<'v> = &'v mut dyn FnMut(&mut Machine, ValueId) -> Eval<bool>;
+pub(super) type Visitor<'v> = &'v mut dyn FnMut(&mut Machine, ValueId) -> Eval<bool>;
 
 impl Machine {
     /// Returns the size of an explicit or symbolic set.
@@ -96,6 +96,19 @@ impl Machine {
         !self.size(set).is_at_most(if self.is_strict { MAX_ELEMENTS } else { MAX_CACHED_ELEMENTS })
     }
 
+    /// Returns `true` if `set` has a form that TLC lists, and is small enough to build. TLC evaluates a filter of such a
+    /// set, or a function over it, for all elements at once.
+    pub(crate) fn is_listed_in_tlc(&self, set: ValueId) -> bool {
+        let operands = || self.store.items(set).iter();
+        match self.store.form(set) {
+            None => true,
+            Some(Symbolic::Interval) => self.size(set).is_at_most(MAX_ELEMENTS),
+            Some(Symbolic::Union) => operands().all(|operand| self.is_listed_in_tlc(*operand)),
+            Some(Symbolic::Intersection | Symbolic::Difference) => self.is_listed_in_tlc(self.store.item(set, 0)),
+            Some(_) => false,
+        }
+    }
+
     /// Fails if a collection of `count` items is too large to build.
     #[inline]
     pub(crate) fn check_size(&mut self, count: u64) -> Eval<()> {
@@ -123,7 +136,10 @@ impl Machine {
         if let Some(explicit) = self.store.forced(value) {
             return Ok(explicit);
         }
+
+        let value = if self.size(value).is_at_most(MAX_ELEMENTS) { value } else { self.normalized(value)? };
         if self.is_too_large(if form == Symbolic::Function { self.store.item(value, 0) } else { value }) {
+            self.store.has_huge_parts = true;
             self.store.has_nested_closures |= self.store.reads_state(value);
             Ok(value)
         } else if form == Symbolic::Function {
@@ -148,11 +164,13 @@ impl Machine {
     /// Returns the explicit function for a symbolic one.
     fn tabulate(&mut self, function: ValueId) -> Eval {
         let (start, domain) = (self.stack.len(), self.explicit_set(self.store.item(function, 0))?);
-        for at in 0..self.store.len(domain) {
-            let value = self.call_closure(function, self.store.item(domain, at))?;
-            let value = self.force(value)?;
-            self.stack.push(value);
-        }
+        self.any_reclaiming(domain, |m, key| {
+            let value = m.call_closure(function, key)?;
+            let value = m.force(value)?;
+            m.stack.push(value);
+            Ok(false)
+        })?;
+
         let explicit = self.finish_function(self.store.shape_of(domain), start);
         self.store.record_forced(function, explicit);
         Ok(explicit)
@@ -229,12 +247,50 @@ impl Machine {
         Ok(false)
     }
 
+    /// Enumerates a set like [`any`](Self::any), and frees the temporary values of a long enumeration.
+    ///
+    /// When `visit` returns `false`, it must have left the next state as it found it, and must keep no new value outside
+    /// the machine. It may push values onto the stack or replace the topmost one.
+    #[inline(always)]
+    pub(crate) fn any_reclaiming(
+        &mut self,
+        value: ValueId,
+        mut visit: impl FnMut(&mut Self, ValueId) -> Eval<bool>,
+    ) -> Eval<bool> {
+        let set = if value.is_set() { value } else { self.enumerable(value)? };
+        if !set.is_set() {
+            return self.stream_reclaiming(set, &mut visit);
+        }
+        self.check_sortable(set)?;
+
+        let mut region = Region::new(self);
+        for at in 0..self.store.len(set) {
+            self.tick()?;
+            if visit(self, self.store.item(set, at))? {
+                return Ok(true);
+            }
+            region.end_iteration(self);
+        }
+        Ok(false)
+    }
+
+    /// Fails if `value` could not be enumerated, for a bound of a quantifier whose other bound is empty.
+    #[inline]
+    pub(crate) fn check_enumerable(&mut self, value: ValueId) -> Eval<()> {
+        let set = self.as_set(value)?;
+        if !set.is_set() && self.size(set) == Size::Infinite {
+            return Err(self.not_enumerable(set));
+        }
+        self.check_filter(set)
+    }
+
     /// Returns the set `value` in the form in which it is best enumerated.
     fn enumerable(&mut self, value: ValueId) -> Eval {
         let set = self.as_set(value)?;
         match self.store.form(set) {
             Some(Symbolic::Interval) => Ok(set),
             Some(Symbolic::Union) => self.explicit_set(set),
+            _ if self.size(set) == Size::Infinite => Err(self.not_enumerable(set)),
             _ if self.size(set).is_large() => Ok(set),
             _ => self.explicit_set(set),
         }
@@ -281,16 +337,7 @@ impl Machine {
             }
             Symbolic::Product => self.any_function(items[0], &items[1..], visit),
             Symbolic::Sequences => visit(self, self.store.empty_sequence),
-            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => {
-                let visit: Visitor<'_> = &mut |m, element| {
-                    let is_member = match form {
-                        Symbolic::Filter => m.call_closure(set, element).and_then(|holds| m.as_boolean(holds))?,
-                        _ => m.contains(items[1], element)? == (form == Symbolic::Intersection),
-                    };
-                    Ok(is_member && visit(m, element)?)
-                };
-                self.any(items[0], visit)
-            }
+            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => self.stream_selection(set, visit),
             _ => {
                 let set = self.explicit_set(set)?;
                 self.any(set, visit)
@@ -338,8 +385,12 @@ impl Machine {
         }
     }
 
-    /// Evaluates `one = other` for two values with different ids, at least one of which is lazy.
+    /// Evaluates `one = other` for two values, at least one of which is lazy.
     pub(super) fn equal_lazy(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
+        // A filter or a function equals itself only if it has a value.
+        if one == other && !matches!(self.store.form(one), Some(Symbolic::Filter | Symbolic::Function)) {
+            return Ok(true);
+        }
         if let Some(equal) = self.equal_places(one, other) {
             return Ok(equal);
         }
@@ -347,6 +398,8 @@ impl Machine {
         let is_set = |value: ValueId| value.is_set() || self.store.form(value).is_some_and(|f| f != Symbolic::Function);
         if is_set(one) && is_set(other) {
             if one == self.store.empty_set || other == self.store.empty_set {
+                self.check_filter(one)?;
+                self.check_filter(other)?;
                 return Ok(self.is_empty(one)? && self.is_empty(other)?);
             }
             if matches!((self.size(one), self.size(other)), (Size::Exactly(a), Size::Exactly(b)) if a != b) {
@@ -357,8 +410,7 @@ impl Machine {
         match (self.store.form(one), self.store.form(other)) {
             _ if one == other => Ok(true),
             (None, None) => self.equal(one, other),
-            (Some(Symbolic::Interval), Some(Symbolic::Interval)) => Ok(false),
-            _ if self.store.are_comparable_kinds(one, other) => Ok(false),
+            _ if self.are_distinct(one, other) => Ok(false),
             _ => Err(self.incomparable(one, other)),
         }
     }

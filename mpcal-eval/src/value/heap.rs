@@ -1,4 +1,4 @@
-//! An append-only arena of interned nodes, with an open-addressing table for hash-consing.
+//! An arena of interned nodes, with an open-addressing table for hash-consing.
 //!
 //! A node is `length, link, shape, item…`. The shape and the items identify the node. The link is a mutable word for
 //! the owner of the heap.
@@ -60,6 +60,7 @@ impl<const SHIFT: u32> Heap<SHIFT> {
     }
 
     /// Returns the size of the nodes in bytes.
+    #[inline(always)]
     pub(super) fn node_bytes(&self) -> u64 {
         size_of_val(&self.words[..]) as u64
     }
@@ -105,6 +106,47 @@ impl<const SHIFT: u32> Heap<SHIFT> {
             table[at] = *entry;
         }
         self.table = table;
+    }
+
+    /// Returns the payload that the next new node gets.
+    pub(super) fn next_payload(&self) -> u32 {
+        (self.words.len() >> SHIFT) as u32
+    }
+
+    /// Removes the nodes from `first_payload` on, and calls `on_removal` with the id and the link of each.
+    pub(super) fn truncate(&mut self, first_payload: u32, mut on_removal: impl FnMut(ValueId, ValueId)) {
+        let mask = self.table.len() - 1;
+        let mut payload = first_payload;
+        while payload < self.next_payload() {
+            // Only the table knows the tag of a node.
+            let node = ValueId(payload);
+            let mut at = hash(self.shape(node), self.items(node)) as usize & mask;
+            while self.table[at] as u32 & PAYLOAD_MASK != payload {
+                at = (at + 1) & mask;
+            }
+
+            on_removal(ValueId(self.table[at] as u32), self.link(node));
+            self.remove_entry(at);
+            payload += (HEADER + self.len(node)).div_ceil(1 << SHIFT) as u32;
+        }
+        self.words.truncate((first_payload as usize) << SHIFT);
+    }
+
+    /// Removes an entry of the table by backward-shift deletion, which leaves no gap in any probe sequence.
+    fn remove_entry(&mut self, mut gap: usize) {
+        let mask = self.table.len() - 1;
+        let mut at = (gap + 1) & mask;
+        while self.table[at] != 0 {
+            let displacement = at.wrapping_sub((self.table[at] >> 32) as usize) & mask;
+            if displacement >= at.wrapping_sub(gap) & mask {
+                self.table[gap] = self.table[at];
+                gap = at;
+            }
+            at = (at + 1) & mask;
+        }
+
+        self.table[gap] = 0;
+        self.count -= 1;
     }
 
     /// Returns the ids of all nodes, oldest first. A node's items are older than the node.

@@ -110,6 +110,13 @@ impl SharedValues {
         id.map(|id| id.0)
     }
 
+    /// Forgets the local id `value` of a node that is freed, if its `link` is a shared id.
+    pub(super) fn forget(&mut self, value: ValueId, link: ValueId) {
+        if let Some(known) = self.local.get_mut(link.payload() as usize).filter(|known| **known == value) {
+            *known = ValueId::NONE;
+        }
+    }
+
     /// Returns the local id of the value with the shared id `id`.
     #[inline(always)]
     pub(crate) fn import(&mut self, store: &mut Store, id: u32) -> ValueId {

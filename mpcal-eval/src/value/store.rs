@@ -6,8 +6,8 @@ use super::heap::Heap;
 use super::{Kind, Names, ValueId, BOXED, FUNCTION, MODEL, SET, STRING, SYMBOLIC};
 use crate::spec::Dialect;
 
-/// The values that one thread has built. Nothing is freed individually: the owner replaces a store that has grown too
-/// large with a copy of the original one.
+/// The values that one thread has built. A long loop [reclaims](Self::reclaim) its temporary values. Otherwise, the
+/// owner replaces a store that has grown too large with a copy of the original one.
 #[derive(Clone)]
 pub(crate) struct Store {
     pub(super) heap: Heap<0>,
@@ -15,6 +15,10 @@ pub(crate) struct Store {
     pub(crate) dialect: Dialect,
     /// `true` once a symbolic value that reads the state may have been put into an explicit collection.
     pub(crate) has_nested_closures: bool,
+    /// `true` once any symbolic value may have been put into an explicit collection.
+    pub(crate) has_huge_parts: bool,
+    /// The symbolic values whose explicit forms have been recorded, oldest record first.
+    pub(super) forced_log: Vec<ValueId>,
     /// The set `{}`.
     pub(crate) empty_set: ValueId,
     /// The sequence `<<>>`.
@@ -90,11 +94,25 @@ impl Store {
         let mut heap = Heap::new();
         let empty_set = heap.intern(SET, ValueId::NONE, &[]);
         let empty_sequence = heap.intern(FUNCTION, ValueId::SEQUENCE, &[]);
-        Self { heap, names, dialect, has_nested_closures: false, empty_set, empty_sequence }
+        Self {
+            heap,
+            names,
+            dialect,
+            has_nested_closures: false,
+            has_huge_parts: false,
+            forced_log: Vec::new(),
+            empty_set,
+            empty_sequence,
+        }
     }
 
     pub(crate) fn bytes(&self) -> u64 {
         self.heap.bytes()
+    }
+
+    #[inline(always)]
+    pub(crate) fn node_bytes(&self) -> u64 {
+        self.heap.node_bytes()
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -249,6 +267,7 @@ impl Store {
     pub(crate) fn record_forced(&mut self, symbolic: ValueId, explicit: ValueId) {
         if !self.reads_state(symbolic) {
             self.heap.set_link(symbolic, explicit);
+            self.forced_log.push(symbolic);
         }
     }
 }
