@@ -381,7 +381,13 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let decisive = *quantifier == Quantifier::Exists;
-                Value::Bool(self.any(bindings, &mut |this, _| Ok(this.truth(body)? == decisive))? == decisive)
+
+                // As in `mpcal-eval`, the first name changes fastest. The order decides whether an error is reached.
+                let mut groups = self.groups(bindings)?;
+                groups.reverse();
+                let is_decided =
+                    self.any_of(&groups, &mut Vec::new(), &mut |this, _| Ok(this.truth(body)? == decisive))?;
+                Value::Bool(is_decided == decisive)
             }
             _ => return Err(Declined),
         })
@@ -390,13 +396,18 @@ impl<'e> Direct<'e> {
     /// Binds the names of `bindings` to each combination of elements, until `visit` returns `true`. Its argument holds
     /// one element for each name or tuple of names.
     fn any(&mut self, bindings: &'e [Binding], visit: Visitor<'_, 'e>) -> Outcome<bool> {
+        let groups = self.groups(bindings)?;
+        self.any_of(&groups, &mut Vec::new(), visit)
+    }
+
+    fn groups(&mut self, bindings: &'e [Binding]) -> Outcome<Vec<Group<'e>>> {
         let mut groups = Vec::new();
         for binding in bindings {
             let elements = self.elements(&binding.set)?;
             let size = if binding.tuple { binding.names.len().max(1) } else { 1 };
             groups.extend(binding.names.chunks(size).map(|names| (names, binding.tuple, elements.clone())));
         }
-        self.any_of(&groups, &mut Vec::new(), visit)
+        Ok(groups)
     }
 
     fn any_of(&mut self, groups: &[Group<'e>], chosen: &mut Vec<Value>, visit: Visitor<'_, 'e>) -> Outcome<bool> {

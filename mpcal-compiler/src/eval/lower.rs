@@ -322,8 +322,8 @@ impl<'p> Lowering<'p> {
         };
         match op.id {
             // Nothing is printed, because a search evaluates the same expression in many states.
-            Op::True | Op::PrintT => TermKind::Literal(Value::Bool(true)),
-            Op::Print => arguments.swap_remove(1).kind,
+            Op::Print | Op::PrintT => silent_print(arguments),
+            Op::True => TermKind::Literal(Value::Bool(true)),
             Op::False => TermKind::Literal(Value::Bool(false)),
             Op::Unchanged if is_stuttering => TermKind::Literal(Value::Bool(true)),
             Op::Prime if is_stuttering => arguments.swap_remove(0).kind,
@@ -406,4 +406,14 @@ impl<'p> Lowering<'p> {
         let form = if quantifier == Quantifier::Exists { TermKind::Exists } else { TermKind::ForAll };
         self.binders(bindings).into_iter().rfold(body, |body, binder| term(form(vec![binder], Box::new(body)), span))
     }
+}
+
+/// Translates `Print(out, result)` or `PrintT(out)` to `<<out, result>>[2]`, which fails if `out` has no value.
+fn silent_print(mut arguments: Vec<Term>) -> TermKind {
+    let location = arguments[0].location;
+    let located = |kind| Term { kind, location };
+    arguments.resize(2, located(TermKind::Literal(Value::Bool(true))));
+
+    let pair = located(TermKind::Builtin(Builtin::Tuple, arguments));
+    TermKind::Builtin(Builtin::Apply, vec![pair, located(TermKind::Literal(Value::Int(2)))])
 }

@@ -91,6 +91,7 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
         matches!(types.of(e.id), Type::Int | Type::Bool | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_))
     };
     let is_literal = |e: &Expr| matches!(e.kind, ExprKind::Int(-16..=16));
+    let filtering = Transitive::new(model, |e| matches!(e.kind, ExprKind::Filter(..)).then_some(()));
     let may_differ = |e: &Expr| match &e.kind {
         ExprKind::Set(elements) => elements.len() > 1 && is_mixed(e),
         ExprKind::Map(..) => is_mixed(e),
@@ -106,6 +107,8 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
             Op::Power => true,
             // Generated code refuses to compare a scalar with a value of another kind, as TLC does.
             Op::Equal | Op::NotEqual => !arguments.iter().any(is_scalar) && arguments.iter().any(is_mixed),
+            // Generated code tests the condition of a filter only for the given element.
+            Op::In | Op::NotIn | Op::SubsetEq if !filtering.of(&arguments[1]).is_empty() => true,
             Op::In | Op::NotIn | Op::SubsetEq | Op::Difference | Op::Intersection => arguments.iter().any(is_mixed),
             Op::Union | Op::BigUnion | Op::Merge | Op::BagPlus | Op::BagUnion => is_mixed(e),
             _ => false,

@@ -568,6 +568,28 @@ fn the_shortcut_agrees_on_updates_of_one_entry() {
     assert_shortcut_agrees(&texts);
 }
 
+#[test]
+fn the_shortcut_evaluates_every_operand() {
+    let forms = [
+        r"1 \in {1} \cup SET",
+        r"2 \in {1} \cap SET",
+        r"2 \in {1} \ SET",
+        r"1 \in {1} \cup {xx \in {2} : SET = {}}",
+        r"{} \subseteq SET",
+        r"{} \subseteq {xx \in SET : TRUE}",
+        r"{} \in SUBSET SET",
+        r"<<>> \in Seq(SET)",
+        r"<<>> \in [{} -> SET]",
+        r"[a |-> 2, b |-> 1] \in [a : {1}, b : SET]",
+        r"\E xx, yy \in 1..2 : xx < yy \/ (xx > yy /\ SET = {})",
+        r"Assert(TRUE, SET)",
+    ];
+    let sets = ["{}", "{result}", "<<{1}>>[result]"];
+
+    let texts: Vec<_> = forms.iter().flat_map(|form| sets.map(|set| form.replace("SET", set))).collect();
+    assert_shortcut_agrees(&texts);
+}
+
 fn assert_shortcut_agrees(texts: &[String]) {
     let process = |(n, text): (usize, &String)| format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n");
     let (mut value_count, mut error_count) = (0, 0);

@@ -38,7 +38,7 @@ impl<'e> Direct<'e> {
             (Op::SelectSeq, [a, test]) => self.select(a, test)?,
             (Op::Single, [a, b]) => Value::function(rt::single(&self.value(a)?, &self.value(b)?)),
             (Op::Merge, [a, b]) => merge(self.value(a)?, self.value(b)?)?,
-            (Op::Assert, [a, _]) if self.truth(a)? => Value::Bool(true),
+            (Op::Assert, [a, message]) if self.truth(a)? => self.inspect(message, |_| Ok(Value::Bool(true)))?,
             (Op::TLCEval, [a]) => self.value(a)?,
             (Op::Range, [a, b]) => sets::range(self.integer(a)?, self.integer(b)?)?,
             _ => match self.arithmetic(op, operands)? {
@@ -68,6 +68,7 @@ impl<'e> Direct<'e> {
             }
             (Op::SubsetEq, [a, b]) => {
                 let elements = self.set(a)?;
+                self.check_operands(b)?;
                 self.contains_all(b, &mut elements.iter())?
             }
             (Op::Less, [a, b]) => self.integer(a)? < self.integer(b)?,

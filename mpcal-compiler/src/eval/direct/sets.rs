@@ -41,6 +41,11 @@ impl Elements {
     }
 }
 
+/// Returns `true` for an operator on sets whose membership test consults its operands one by one.
+fn is_composite(op: Op) -> bool {
+    matches!(op, Op::Union | Op::Intersection | Op::Difference | Op::PowerSet | Op::Seq)
+}
+
 /// Returns the number of integers in `first..last`, provided that generated code could enumerate them.
 fn range_len(first: i64, last: i64) -> Outcome<usize> {
     let len = (i128::from(last) - i128::from(first) + 1).max(0);
@@ -145,7 +150,7 @@ impl<'e> Direct<'e> {
         let mut function = Function::new();
         for key in self.set(from)?.iter() {
             let value = match rt::value_at(wanted, key) {
-                Ok(value) if self.contains(to, value)? => value.clone(),
+                Ok(value) if self.has_element(to, value)? => value.clone(),
                 _ => self.some_element(to)?,
             };
             function.insert(key.clone(), value);
@@ -190,6 +195,53 @@ impl<'e> Direct<'e> {
 
     /// Evaluates `element \in set`.
     pub(in crate::eval) fn contains(&mut self, set: &'e Expr, element: &Value) -> Outcome<bool> {
+        self.check_operands(set)?;
+        self.has_element(set, element)
+    }
+
+    /// Declines if an operand of `set` has no value, because a membership test may be decided without that operand.
+    pub(super) fn check_operands(&mut self, set: &'e Expr) -> Outcome<()> {
+        match &set.kind {
+            ExprKind::Builtin(op, operands) if is_composite(op.id) => {
+                let builds_filters = !matches!(op.id, Op::PowerSet | Op::Seq);
+                operands.iter().try_for_each(|operand| match operand.kind {
+                    ExprKind::Filter(..) if builds_filters => self.set(operand).map(drop),
+                    _ => self.check_set(operand),
+                })
+            }
+            ExprKind::Builtin(op, bounds) if op.id == Op::Range => {
+                bounds.iter().try_for_each(|bound| self.integer(bound).map(drop))
+            }
+            ExprKind::RecordSet(fields) => fields.iter().try_for_each(|(_, factor)| self.check_set(factor)),
+            ExprKind::FunctionSet(from, to) => self.check_set(from).and_then(|()| self.check_set(to)),
+            ExprKind::Filter(binding, _) => self.check_set(&binding.set),
+            ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
+                let operator = &self.model().operators[id.index()];
+                self.with_arguments(&operator.parameters, arguments, |this| this.check_operands(&operator.body))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Declines unless `set` evaluates to a set. Builds no more of it than a membership test would.
+    fn check_set(&mut self, set: &'e Expr) -> Outcome<()> {
+        match &set.kind {
+            ExprKind::Builtin(op, _) if matches!(op.id, Op::Nat | Op::Int | Op::String) => Ok(()),
+            ExprKind::Builtin(op, _) if is_composite(op.id) || op.id == Op::Range => self.check_operands(set),
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => self.inspect(&operands[0], |function| {
+                matches!(function, Value::Seq(_) | Value::Function(_)).then_some(()).ok_or(Declined)
+            }),
+            ExprKind::RecordSet(_) | ExprKind::FunctionSet(..) | ExprKind::Filter(..) => self.check_operands(set),
+            ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
+                let operator = &self.model().operators[id.index()];
+                self.with_arguments(&operator.parameters, arguments, |this| this.check_set(&operator.body))
+            }
+            _ => self.set(set).map(drop),
+        }
+    }
+
+    /// Evaluates `element \in set`, and stops at the first operand that decides the result.
+    fn has_element(&mut self, set: &'e Expr, element: &Value) -> Outcome<bool> {
         match (&set.kind, element) {
             (ExprKind::Builtin(op, operands), _) => match (op.id, &operands[..], element) {
                 (Op::Nat, _, Value::Int(number)) => Ok(*number >= 0),
@@ -198,16 +250,16 @@ impl<'e> Direct<'e> {
                     Ok((self.integer(first)?..=self.integer(last)?).contains(number))
                 }
                 (Op::Domain, [function], _) => self.inspect(function, |own| Ok(rt::in_domain(element, own)?)),
-                (Op::Union, [a, b], _) => Ok(self.contains(a, element)? || self.contains(b, element)?),
-                (Op::Intersection, [a, b], _) => Ok(self.contains(a, element)? && self.contains(b, element)?),
-                (Op::Difference, [a, b], _) => Ok(self.contains(a, element)? && !self.contains(b, element)?),
+                (Op::Union, [a, b], _) => Ok(self.has_element(a, element)? || self.has_element(b, element)?),
+                (Op::Intersection, [a, b], _) => Ok(self.has_element(a, element)? && self.has_element(b, element)?),
+                (Op::Difference, [a, b], _) => Ok(self.has_element(a, element)? && !self.has_element(b, element)?),
                 (Op::PowerSet, [base], Value::Set(subset)) => self.contains_all(base, &mut subset.iter()),
                 (Op::Seq, [base], Value::Seq(items)) => self.contains_all(base, &mut items.iter()),
                 _ => Ok(rt::member(element, &self.set(set)?)?),
             },
             (ExprKind::RecordSet(fields), Value::Function(record)) if record.len() == fields.len() => {
                 for (name, factor) in fields {
-                    if !self.contains(factor, record.get(&name.value()).ok_or(Declined)?)? {
+                    if !self.has_element(factor, record.get(&name.value()).ok_or(Declined)?)? {
                         return Ok(false);
                     }
                 }
@@ -227,8 +279,9 @@ impl<'e> Direct<'e> {
                 let operator = &self.model().operators[id.index()];
                 match self.constant_set(set) {
                     Some(elements) => Ok(rt::member(element, &elements)?),
-                    None => self
-                        .with_arguments(&operator.parameters, arguments, |this| this.contains(&operator.body, element)),
+                    None => self.with_arguments(&operator.parameters, arguments, |this| {
+                        this.has_element(&operator.body, element)
+                    }),
                 }
             }
             _ => Ok(rt::member(element, &self.set(set)?)?),
@@ -256,11 +309,16 @@ impl<'e> Direct<'e> {
             _ => None,
         };
         let built = if is_symbolic || function.is_some() { None } else { self.set(set).ok() };
+        if built.is_none() && !is_symbolic {
+            // There may be no element whose test would notice that the set has no value.
+            self.check_set(set)?;
+        }
+
         for element in elements {
             let is_member = match (&built, &function) {
                 (Some(built), _) => rt::member(element, built)?,
                 (None, Some(function)) => rt::in_domain(element, function)?,
-                (None, None) => self.contains(set, element)?,
+                (None, None) => self.has_element(set, element)?,
             };
             if !is_member {
                 return Ok(false);
