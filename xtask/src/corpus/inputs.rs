@@ -26,13 +26,14 @@ pub(super) const TLA_MC: &str = "TLA_MC";
 pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
-const PATHS: [(&str, &str, &str); 14] = [
+const PATHS: [(&str, &str, &str); 15] = [
     (EXAMPLES, "Examples", "clone https://github.com/tlaplus/Examples"),
     (TLAPLUS, "tlaplus", "clone https://github.com/tlaplus/tlaplus"),
     (RAFT, "raft", "clone https://github.com/etcd-io/raft"),
     (TLA_MC, "tla-mc/bin/tla-mc", "run `cargo install tla-mc --root tla-mc` in the directory of the checkouts"),
     (PGO, "pgo", "clone https://github.com/DistCompiler/pgo"),
     ("PORCUPINE_CHECKOUT", "porcupine", "clone https://github.com/anishathalye/porcupine"),
+    ("VSCODE_TLAPLUS_CHECKOUT", "vscode-tlaplus", "clone https://github.com/tlaplus/vscode-tlaplus"),
     ("PUBLIC_PLUSCAL", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
     (LIBRARY, "tlapm/library", "clone https://github.com/tlaplus/tlapm"),
     ("TLA_CORPUS", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
@@ -48,8 +49,13 @@ const PATHS: [(&str, &str, &str); 14] = [
 ];
 
 /// The program inputs, as (program, Debian package that provides it).
-const PROGRAMS: [(&str, &str); 4] =
-    [("java", "default-jdk-headless"), ("dot", "graphviz"), ("etcd", "etcd-server"), ("etcdctl", "etcd-client")];
+const PROGRAMS: [(&str, &str); 5] = [
+    ("java", "default-jdk-headless"),
+    ("dot", "graphviz"),
+    ("etcd", "etcd-server"),
+    ("etcdctl", "etcd-client"),
+    ("npm", "npm"),
+];
 
 /// Returns `true` if `name` is an input that a corpus test may request.
 pub(super) fn is_known(name: &str) -> bool {
