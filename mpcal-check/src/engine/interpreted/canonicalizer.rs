@@ -4,8 +4,8 @@
 //! state vector as the canonical representative. If there is a view, it is evaluated on that representative, and states
 //! with equal views get the same fingerprint.
 //!
-//! Ids differ between processes. In a distributed search, the representative is therefore the state with the smallest
-//! fingerprint, and fingerprints are computed from values.
+//! Ids differ between processes. In a distributed search, components are therefore ordered by the hashes of their
+//! values, and fingerprints are computed from values.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -212,7 +212,6 @@ impl ModelContext {
         images
             .resize_with(permutations.len(), || Images { numbers: vec![Vec::new(); state.len()], ..Images::default() });
         let (mut least, mut next) = (None::<Vec<u32>>, state.to_vec());
-        let mut least_key = self.portable_fingerprint(state, hashes).map(Fingerprint::bits);
         for (permutation, Images { numbers, parts }) in permutations.iter().zip(images) {
             if parts.get_mut().len() * permutations.len() > MAX_PARTS {
                 parts.get_mut().clear();
@@ -226,12 +225,24 @@ impl ModelContext {
                     *cached[*number as usize].get_or_insert_with(|| self.image(permutation, parts, at, *number));
                 next[process.map_or(at, |n| self.globals.len() + permutation.processes[n])] = image;
             }
-            let key = least_key.and_then(|_| self.portable_fingerprint(&next, hashes)).map(Fingerprint::bits);
-            if (key, &next[..]) < (least_key, least.as_deref().unwrap_or(state)) {
-                (least_key, least) = (key, Some(next.clone()));
+            if self.precedes(&next, least.as_deref().unwrap_or(state), hashes) {
+                least = Some(next.clone());
             }
         }
         least
+    }
+
+    /// Compares two states lexicographically. A component that no permutation changes must not affect the choice of the
+    /// representative, because the view may omit it.
+    #[inline]
+    fn precedes(&self, one: &StateVector, other: &StateVector, hashes: &mut ComponentHashes) -> bool {
+        if !self.canonicalizer.is_portable.load(Ordering::Relaxed) {
+            return one < other;
+        }
+
+        let Some(at) = one.iter().zip(other).position(|(a, b)| a != b) else { return false };
+        let mut hash = |id| hashes.get(at, id, |at, id| self.component_hash(at, id)).bits();
+        hash(one[at]) < hash(other[at])
     }
 
     /// Applies a symmetry permutation to one element of a state vector, and returns the id of the permuted value. `at`

@@ -59,7 +59,7 @@ impl PropertyEvaluator {
     #[inline(always)]
     fn admits(&mut self, state: &StateVector) -> Result<bool, Failure> {
         let is_beyond = self.shared.exclusion_component().is_some_and(|beyond| state[beyond] == 1);
-        Ok(!is_beyond && self.first_false(|shared| &shared.constraints, [state; 2])?.is_none())
+        Ok(self.first_false(|shared| &shared.constraints, [state; 2])?.is_none() && !is_beyond)
     }
 
     /// Returns `true` if the specification explicitly allows a step from `state` that changes no variable. Such a state
@@ -70,7 +70,7 @@ impl PropertyEvaluator {
     }
 
     /// Checks the invariants in `state`, and the initial-state properties if it is an initial state. Also checks that
-    /// the `VIEW` can be evaluated.
+    /// the `VIEW` can be evaluated, unless a constraint excludes the state.
     #[inline(always)]
     fn check(&mut self, state: &StateVector) -> Result<(), Failure> {
         let violated = |name: Option<Arc<str>>| name.map_or(Ok(()), |name| Err(Failure::Invariant(name)));
@@ -79,8 +79,11 @@ impl PropertyEvaluator {
         }
         violated(self.first_false(|shared| &shared.invariants, [state; 2])?)?;
         if let Some(view) = &self.shared.canonicalizer.view {
-            let evaluation = |fault| self.shared.evaluation_failure(&"VIEW".into(), &fault);
-            self.engine.with_state(state, |seen| self.shared.program.value(view, seen)).map_err(evaluation)?;
+            if let Err(fault) = self.engine.with_state(state, |seen| self.shared.program.value(view, seen)) {
+                if self.admits(state)? {
+                    return Err(self.shared.evaluation_failure(&"VIEW".into(), &fault));
+                }
+            }
         }
         Ok(())
     }
@@ -111,7 +114,13 @@ impl PropertyEvaluator {
     ) -> Result<(), Failure> {
         let is_checked = !self.shared.steps.is_empty() && state != next;
         if let Some(beyond) = self.shared.exclusion_component() {
-            next[beyond] = u32::from(self.first_false(|shared| &shared.action_constraints, [state, next])?.is_some());
+            let is_dropped = match self.first_false(|shared| &shared.action_constraints, [state, next]) {
+                Ok(violated) => violated.is_some(),
+                // TLC evaluates the action constraints only if the state constraints hold.
+                Err(_) if self.first_false(|shared| &shared.constraints, [&*next; 2])?.is_some() => true,
+                Err(failure) => return Err(failure),
+            };
+            next[beyond] = u32::from(is_dropped);
         }
         visit(action, next);
         if is_checked {
