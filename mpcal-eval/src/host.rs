@@ -19,6 +19,12 @@ pub trait Host: Send + Sync {
         Err(format!("cannot read {path}: this check has no access to files"))
     }
 
+    /// Returns `true` if there is no file at `path`. A missing CSV file has no rows, whereas an unreadable one is an
+    /// error. The default implementation cannot tell them apart, and takes both as missing.
+    fn is_missing(&self, path: &str) -> bool {
+        self.read_file(path).is_err()
+    }
+
     /// Writes `bytes` to the file at `path`, after its current content if `append` is `true`.
     ///
     /// # Errors
@@ -50,7 +56,11 @@ pub trait Host: Send + Sync {
     }
 }
 
-/// The host with the default behaviour.
+/// The host that refuses everything.
 pub(crate) struct NoHost;
 
-impl Host for NoHost {}
+impl Host for NoHost {
+    fn is_missing(&self, _: &str) -> bool {
+        false
+    }
+}

@@ -72,10 +72,16 @@ impl AsTlc {
     }
 
     pub(super) fn run(self, config: &Config) -> ExitCode {
+        let is_tool = self.arguments.iter().any(|argument| argument == "-tool");
+        limits::memory::guard(move |message| {
+            Printer::new(is_tool, false, Vec::new()).error(Code::General, message);
+            Status::Error as i32
+        });
+
         let parsed = Flags::parse(&self.arguments);
         let out = match &parsed {
             Ok(flags) => Printer::new(flags.is_tool, flags.hides_warnings, flags.suppressed.clone()),
-            Err(_) => Printer::new(self.arguments.iter().any(|a| a == "-tool"), false, Vec::new()),
+            Err(_) => Printer::new(is_tool, false, Vec::new()),
         };
         let version = env!("CARGO_PKG_VERSION");
         out.info(Code::Version, &format!("TLC2 Version emulated by mpcal-build {version} (this is not TLC)"));
@@ -137,6 +143,7 @@ impl Run<'_> {
         };
         let latest = Mutex::new((limits::elapsed(), limits::elapsed(), 0));
         let on_progress = |progress: Progress| {
+            limits::memory::record(&progress);
             let (printed_at, covered_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
             *left = progress.left;
             if progress.phase == Phase::States && progress.depth == 0 {

@@ -10,6 +10,7 @@ use mpcal_eval::Host;
 use mpcal_values::Value;
 use serde_json::json;
 
+use super::limits::SUPERVISOR;
 use super::MessageFormat;
 use crate::destinations;
 
@@ -70,6 +71,10 @@ impl Host for ProcessHost {
         }
     }
 
+    fn is_missing(&self, path: &str) -> bool {
+        matches!(fs::exists(path), Ok(false))
+    }
+
     fn write_file(&self, path: &str, bytes: &[u8], append: bool) -> Result<(), String> {
         // `JsonSerialize` creates missing directories. If that fails, so does opening the file.
         let _ = Path::new(path).parent().map(fs::create_dir_all);
@@ -79,7 +84,8 @@ impl Host for ProcessHost {
 
     fn environment(&self) -> Vec<(String, String)> {
         let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
-        std::env::vars_os().map(|(name, value)| (text(name), text(value))).collect()
+        let variables = std::env::vars_os().filter(|(name, _)| name != SUPERVISOR);
+        variables.map(|(name, value)| (text(name), text(value))).collect()
     }
 
     fn settings(&self) -> Vec<(&'static str, Value)> {
@@ -93,7 +99,12 @@ impl Host for ProcessHost {
                 "the specification tries to run the command {command:?}; if you trust it, add `--allow-commands`"
             ));
         }
-        let output = Command::new(program).args(arguments).envs(environment.to_vec()).stdin(Stdio::null()).output();
+        let output = Command::new(program)
+            .args(arguments)
+            .env_remove(SUPERVISOR)
+            .envs(environment.to_vec())
+            .stdin(Stdio::null())
+            .output();
         let output = output.map_err(|error| format!("cannot run {program}: {error}"))?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         // A command that a signal has ended has no exit code.

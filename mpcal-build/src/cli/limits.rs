@@ -1,5 +1,9 @@
 //! The limits of this process that end a search early: time, Ctrl-C and memory.
 
+pub(super) mod memory;
+#[cfg(target_os = "linux")]
+mod supervisor;
+
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::LazyLock;
@@ -15,6 +19,9 @@ pub(super) static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 /// The time for which the process keeps running after Ctrl-C, so that the search can print its report and save its
 /// checkpoint.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
+
+/// The variable that makes a process the child of a supervisor. It holds the path of the file for the child's counts.
+pub(super) const SUPERVISOR: &str = "MPCAL_SUPERVISOR";
 
 static START: LazyLock<Instant> = LazyLock::new(Instant::now);
 
@@ -37,13 +44,18 @@ pub(super) fn is_interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
 
+fn is_supervised() -> bool {
+    std::env::var_os(SUPERVISOR).is_some()
+}
+
 /// Installs the handler for Ctrl-C.
 ///
 /// The first Ctrl-C asks the search to stop and report its results. Other long phases do not poll the flag, so the
 /// process exits after a grace period regardless. A second Ctrl-C exits at once.
 pub(super) fn handle_interrupts() -> Result<(), String> {
     let handler = || {
-        if INTERRUPTED.swap(true, Ordering::Relaxed) {
+        // A supervised process gets one Ctrl-C twice: from the terminal and from its supervisor.
+        if INTERRUPTED.swap(true, Ordering::Relaxed) && !is_supervised() {
             std::process::exit(Exit::Interrupted as i32);
         }
         std::thread::spawn(|| {

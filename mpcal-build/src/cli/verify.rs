@@ -199,6 +199,13 @@ impl Verify {
             return exit;
         }
 
+        if !self.compiled || linked.is_some() {
+            limits::memory::guard(move |message| {
+                progress::end();
+                report::error(format, None, message, None) as i32
+            });
+        }
+
         let config = &mut self.crashes.apply(config);
         config.scenario.has_endless_faults = self.simulate;
         if let (Some(flag), Some(1..)) = (self.archetype_flag(), config.scenario.crashes) {

@@ -1,6 +1,9 @@
 //! The modules `IOUtils` and `CSV`. Files, commands and the environment are reached only through the
 //! [`Host`](crate::Host).
 
+mod csv;
+mod text;
+
 use super::collections::{elements, entry, field, record, unquoted};
 use super::{json, Module, Native};
 use crate::binary;
@@ -24,15 +27,20 @@ pub(super) const TABLE: &[Native] = &[
     IO.impure("IODeserialize", &[0, 0], binary::deserialize),
     CSV.impure("CSVWrite", &[0, 0, 0], write_row),
     CSV.impure("CSVWriteRecord", &[0, 0, 0, 0], write_record),
-    CSV.impure("CSVRead", &[0, 0, 0], read_rows),
-    CSV.impure("CSVRecords", &[0], |m, a, _| table(m, a[0]).and_then(|text| m.integer(text.lines().count() as i64))),
+    CSV.impure("CSVRead", &[0, 0, 0], csv::read_rows),
+    CSV.impure("CSVRecords", &[0], csv::count_rows),
 ];
 
-/// Returns the content of the file at `path`, which must be UTF-8.
-pub(super) fn read_text(m: &mut Machine, path: ValueId) -> Eval<String> {
+/// Returns the text that `decode` finds in the file at `path`.
+fn read_text(m: &mut Machine, path: ValueId, decode: fn(Vec<u8>) -> Result<String, String>) -> Eval<String> {
     let path = m.as_string(path)?;
     let bytes = m.run.host.read_file(&path).map_err(|message| m.fail(message))?;
-    String::from_utf8(bytes).map_err(|_| m.fail(format!("cannot read {path}: the file is not valid UTF-8")))
+    decode(bytes).map_err(|cause| m.fail(format!("cannot read {path}: {cause}")))
+}
+
+/// Returns the [normalized text](text::decode_lines) of the CSV or JSON file at `path`.
+pub(super) fn read_lines(m: &mut Machine, path: ValueId) -> Eval<String> {
+    read_text(m, path, text::decode_lines)
 }
 
 /// Writes `text` to the file at `path` unless the step is replayed, and returns `TRUE`.
@@ -154,7 +162,7 @@ fn deserialize(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if &*m.as_string(format)? != "TXT" {
         return Err(m.mismatch("the format \"TXT\"", format));
     }
-    Ok(match m.catch(|m| check_charset(m, a[1]).and_then(|()| read_text(m, a[0])))? {
+    Ok(match m.catch(|m| check_charset(m, a[1]).and_then(|()| read_text(m, a[0], text::decode)))? {
         Ok(text) => outcome(m, 0, &text, ""),
         Err(error) => outcome(m, 1, "", &error.message),
     })
@@ -180,25 +188,4 @@ fn write_record(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
         text = names.join(&delimiter) + "\n";
     }
     write(m, a[3], &(text + &texts(m, a[0]).join(&delimiter) + "\n"), true)
-}
-
-/// Returns the text of a CSV file. A file that cannot be opened counts as empty, as a missing file does in TLC.
-fn table(m: &mut Machine, path: ValueId) -> Eval<String> {
-    let path = m.as_string(path)?;
-    Ok(String::from_utf8_lossy(&m.run.host.read_file(&path).unwrap_or_default()).into_owned())
-}
-
-fn read_rows(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, columns, delimiter) = (m.stack.len(), strings(m, a[0])?, m.as_string(a[1])?);
-    for line in table(m, a[2])?.lines() {
-        m.tick()?;
-        let cells = columns.iter().zip(line.split(&*delimiter)).map(|(name, cell)| (&**name, m.store.string(cell)));
-        let cells: Vec<_> = cells.collect();
-        if cells.len() < columns.len() {
-            return Err(m.fail(format!("the row {line:?} has fewer than {} cells", columns.len())));
-        }
-        let row = record(m, &cells);
-        m.stack.push(row);
-    }
-    Ok(m.finish_sequence(start))
 }

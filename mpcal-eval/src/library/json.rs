@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::collections::{elements, entry, unquoted};
-use super::io::{read_text, write};
+use super::io::{read_lines, write};
 use super::{Module, Native};
 use crate::machine::{Eval, Machine, Operator};
 use crate::spec::Dialect;
@@ -26,7 +26,7 @@ pub(super) const TABLE: &[Native] = &[
         write(m, a[0], &text, false)
     }),
     JSON.impure("ndJsonSerialize", &[0, 0], |m, a, _| lines(m, a[1]).and_then(|text| write(m, a[0], &text, false))),
-    JSON.impure("JsonDeserialize", &[0], |m, a, _| read_text(m, a[0]).and_then(|text| decode(m, a[0], &text, 0))),
+    JSON.impure("JsonDeserialize", &[0], |m, a, _| read_lines(m, a[0]).and_then(|text| decode(m, a[0], &text, 0))),
     JSON.impure("ndJsonDeserialize", &[0], decode_lines),
 ];
 
@@ -86,7 +86,7 @@ fn encode_items(m: &mut Machine, out: &mut String, collection: ValueId, as_objec
 }
 
 fn decode_lines(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, text) = (m.stack.len(), read_text(m, a[0])?);
+    let (start, text) = (m.stack.len(), read_lines(m, a[0])?);
     for (at, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
         m.tick()?;
         let value = decode(m, a[0], line, at)?;

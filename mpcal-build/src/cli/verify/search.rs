@@ -298,6 +298,7 @@ impl<'r> Run<'r> {
 
     fn on_progress(&self, progress: Progress) {
         *lock(&self.counts) = Some([progress.generated, progress.distinct, progress.depth]);
+        limits::memory::record(&progress);
         progress::show(progress, self.format);
     }
 
