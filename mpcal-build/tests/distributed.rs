@@ -3,6 +3,7 @@
 #![cfg(feature = "distributed")]
 
 mod project;
+mod searches;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};

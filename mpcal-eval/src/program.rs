@@ -308,13 +308,57 @@ impl Program {
         split.map(|(at, node)| format!("{at} {} {}\n", node.child_count, domain(node.shape))).collect()
     }
 
+    /// Returns the seed, if an operator has made a random choice so far.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn used_seed(&self) -> Option<u64> {
+        let run = &self.prototype.run;
+        run.has_drawn.load(Ordering::Relaxed).then_some(run.options.seed)
+    }
+
+    /// Records that a resumed search has [used](Self::used_seed) `seed`. Returns `false` if this program has another.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn resume_seed(&self, seed: u64) -> bool {
+        self.prototype.run.has_drawn.store(true, Ordering::Relaxed);
+        self.used_seed() == Some(seed)
+    }
+
     /// Returns the names and values to which the ids of the states so far refer, and the registers of `TLCSet`, for a
     /// checkpoint.
     #[must_use]
     pub fn save_values(&self) -> Vec<u8> {
-        let Machine { shared, store, run, .. } = &self.prototype;
-        // A value is added after its names, so the names are read second.
-        let (values, names) = (shared.store.save(), store.names.all().collect::<Vec<_>>());
+        let mut values = Vec::new();
+        let Ok(()) = self.each_value_block(|block| {
+            values.extend_from_slice(block);
+            Ok::<_, std::convert::Infallible>(())
+        });
+        self.save_names_with(&values)
+    }
+
+    /// Returns the result of [`save_values`](Self::save_values) without the [values](Self::each_value_block).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn save_names(&self) -> Vec<u8> {
+        self.save_names_with(&[])
+    }
+
+    /// Passes the values of all states to `write`, a block at a time.
+    #[doc(hidden)]
+    pub fn each_value_block<E>(&self, write: impl FnMut(&[u32]) -> Result<(), E>) -> Result<(), E> {
+        self.prototype.shared.store.save(write)
+    }
+
+    /// Restores the next [block](Self::each_value_block). Returns `false` if it does not belong to this program.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn restore_value_block(&self, block: &[u32]) -> bool {
+        self.prototype.shared.store.restore(block).is_some()
+    }
+
+    fn save_names_with(&self, values: &[u32]) -> Vec<u8> {
+        let Machine { store, run, .. } = &self.prototype;
+        let names: Vec<_> = store.names.all().collect();
         postcard::to_allocvec(&(names, values, &*run.registers.lock())).expect("serializing to memory cannot fail")
     }
 

@@ -47,6 +47,7 @@ const INTERVAL_FACTOR: u32 = 20;
 #[derive(Serialize, Deserialize)]
 struct Manifest {
     model: u128,
+    inputs: Vec<u8>,
     checks_deadlock: bool,
     stamp: u64,
     part_count: usize,
@@ -153,6 +154,7 @@ where
         } else {
             let manifest = Manifest {
                 model: self.model,
+                inputs: self.system.inputs(),
                 checks_deadlock: self.options.limits.deadlock,
                 stamp,
                 part_count: self.exchange.process_count(),
@@ -215,6 +217,8 @@ where
         let manifest = (process == 0).then(|| Manifest::read(file, self.model, self.options.limits.deadlock));
         let manifest = manifest.transpose().map_err(|error| failed(file, error))?;
         let manifest = self.exchange.gather(&manifest)?.swap_remove(0).ok_or_else(|| self.exchange.invalid(0))?;
+        self.system.resume_inputs(&manifest.inputs).map_err(|cause| failed(file, io::Error::other(cause)))?;
+
         let paths: Vec<_> = (0..manifest.part_count).map(|part| part_path(file, manifest.stamp, part)).collect();
         let visible = self.exchange.gather(&paths.iter().map(|path| path.is_file()).collect::<Vec<_>>())?;
         let mut parts = Vec::new();

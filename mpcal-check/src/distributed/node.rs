@@ -191,6 +191,8 @@ where
     }
 
     fn explore(&mut self) -> Result<Ending, Error> {
+        self.compare_inputs()?;
+
         let mut ending = None;
         match self.options.keep.as_ref().filter(|keep| keep.resume) {
             Some(keep) => self.restore(&keep.file)?,
@@ -451,8 +453,20 @@ where
         Ok(())
     }
 
-    /// Spends a round on combining the results of all processes. Their findings are merged into the system.
+    /// Spends a round on checking that all processes have read the same data so far.
+    fn compare_inputs(&mut self) -> Result<(), Error> {
+        for inputs in self.exchange.gather(&self.system.inputs())? {
+            self.system.merge_inputs(&inputs).map_err(|input| {
+                Error::Setup(format!("{input} differs between the processes: use the same data everywhere"))
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Spends two rounds on combining the results of all processes. Their findings are merged into the system.
     pub(super) fn summarize(&mut self) -> Result<Summary, Error> {
+        self.compare_inputs()?;
+
         let taken = self.lanes.iter().map(|lane| lane.worker.taken()).chain([self.own.taken.clone()]);
         let own = Summary {
             counts: Counts { visited: self.visited.len(), ..self.own.counts },

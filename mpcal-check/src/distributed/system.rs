@@ -31,6 +31,21 @@ pub(crate) trait Distributable: System {
     /// Creates a converter between this process's values and bytes.
     fn codec(&self) -> Box<dyn ValueCodec + '_>;
 
+    /// Serializes the hashes of the files and other data that the search has read. By default there are none.
+    fn inputs(&self) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Adds the [`inputs`](Self::inputs) of any process. An error is the description of an input that differs.
+    fn merge_inputs(&self, _inputs: &[u8]) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Adds the [`inputs`](Self::inputs) of a checkpoint. An error is a message about an input that has changed.
+    fn resume_inputs(&self, _inputs: &[u8]) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Serializes what the search has learned apart from states and counts, such as warnings and vacuity flags.
     fn findings(&self) -> Vec<u8>;
 

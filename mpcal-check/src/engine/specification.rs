@@ -3,12 +3,15 @@
 //! `mpcal-eval` compiles and evaluates the formulas. A state vector is the evaluator's, followed by the state's level if
 //! a check needs it. Fingerprints ignore the level.
 
+mod checkpoint;
 mod continuation;
 mod coverage;
 mod diagnosis;
 #[cfg(feature = "distributed")]
 mod distribution;
+mod exclusion;
 mod history;
+mod inputs;
 mod queue;
 mod records;
 mod stack;
@@ -30,11 +33,11 @@ use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
 
 use self::coverage::ActionCounters;
+use self::exclusion::EXCLUDED;
 use self::history::SearchTree;
+use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
-use crate::engine::vacuity::{append_flags, appended_flags};
-use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Failure, StateVector, System};
@@ -141,6 +144,9 @@ pub struct Specification {
     /// `true` once the initial states have been enumerated, after which their output is suppressed.
     has_started: AtomicBool,
     spec: Arc<Spec>,
+    host: Option<Arc<RecordingHost>>,
+    /// The system properties that the specification names.
+    named_properties: BTreeMap<String, String>,
     details: Mutex<Details>,
     finds_vacuity: bool,
     /// `true` if the search has resumed from a checkpoint that lacks the flags of the probes.
@@ -154,6 +160,13 @@ struct SpecificationContext {
     /// The largest level that a state vector records, or `None` if state vectors have no level. Most checks only need to
     /// tell initial states from others.
     max_level: Option<u32>,
+    /// `true` if the search identifies states by a `VIEW`.
+    has_view: bool,
+    /// `true` if the level of a state that a constraint excludes has the flag [`EXCLUDED`].
+    marks_excluded: bool,
+    /// For each initial state of a stateful specification, `true` if it has that flag. A constraint could have another
+    /// value when the states are listed again for a trace.
+    initial_exclusions: Mutex<Vec<bool>>,
     shows_alias: bool,
     /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
     is_breadth_first: AtomicBool,
@@ -233,12 +246,6 @@ impl SpecificationContext {
     fn failure(&self, name: &str, error: &mpcal_eval::Error) -> Failure {
         Failure::Evaluation(name.into(), EvalError(self.message(error)))
     }
-
-    /// Returns a hash of the source text, so that a search cannot resume from the checkpoint of another specification.
-    fn identity(&self) -> u128 {
-        let texts: Vec<_> = self.sources.files().map(|file| &file.text[..]).collect();
-        Fingerprint::of_value(&(texts, self.program.layout_description())).bits()
-    }
 }
 
 impl Specification {
@@ -254,11 +261,15 @@ impl Specification {
             false => SetupError::Configuration("the specification has no configuration".to_owned()),
         })?;
         let SpecificationOptions { seed, limits, memory, host, alias, is_simulation, finds_vacuity, .. } = options;
+        let recorder = host.map(|host| Arc::new(RecordingHost::new(host, &spec.names)));
+        let host = recorder.clone().map(|host| host as Arc<dyn Host>);
         let mut own = mpcal_eval::Options::default();
         (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
         (own.deadline, own.interrupt) =
             (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
         own.has_probes = finds_vacuity;
+        let mut named_properties = options.system_properties.clone();
+        named_properties.retain(|key, _| spec.names.iter().any(|name| name.strip_prefix("-D").unwrap_or(name) == key));
         own.properties = options.system_properties;
         own.model_values = compilation.configuration().map(|parsed| parsed.model_values()).unwrap_or_default();
         let sources = compilation.sources();
@@ -282,14 +293,20 @@ impl Specification {
         let checks = program.checks();
         let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
+        let is_constrained = !checks.constraints.is_empty() || !checks.action_constraints.is_empty();
+        let marks_excluded = is_constrained && program.identifies_states() && !is_simulation;
         let marks_initial = program.width() == 0
+            || marks_excluded
             || [&checks.initial, &checks.constraints, &checks.possibilities].iter().any(|list| !list.is_empty());
         let reads_queue = program.is_stateful() && spec.names.iter().any(|name| &**name == "queue");
         let formulas = properties.iter().map(|property| &property.formula);
         let queue = reads_queue.then(|| Mutex::new(QueueTracker::new(formulas, |at| program.is_step_predicate(at))));
         let context = SpecificationContext {
             sources: sources.clone(),
-            max_level: if program.is_stateful() { Some(u32::MAX - 1) } else { marks_initial.then_some(2) },
+            max_level: if program.is_stateful() { Some(EXCLUDED - 2) } else { marks_initial.then_some(2) },
+            has_view: spec.view.is_some() && !is_simulation,
+            marks_excluded,
+            initial_exclusions: Mutex::default(),
             shows_alias: alias,
             is_breadth_first: AtomicBool::new(false),
             witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
@@ -308,6 +325,8 @@ impl Specification {
             properties,
             has_started: AtomicBool::new(false),
             spec,
+            host: recorder,
+            named_properties,
             details: Mutex::default(),
             finds_vacuity,
             has_lost_flags: AtomicBool::new(false),
@@ -491,27 +510,19 @@ impl System for Specification {
     }
 
     fn keep(&self) -> Option<Vec<u8>> {
-        let counts: Vec<_> = self.context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect();
-        let saved =
-            postcard::to_allocvec(&(self.context.identity(), self.context.program.save_values(), counts)).ok()?;
-        if !self.finds_vacuity || self.has_lost_flags.load(Ordering::Relaxed) {
-            return Some(saved);
-        }
-        append_flags(saved, &[self.context.program.probes().save()])
+        self.save()
     }
 
     fn recall(&self, saved: &[u8], _: &StateVector) -> Result<(), String> {
-        let mismatch = || "the checkpoint belongs to another specification or another configuration".to_owned();
-        let ((identity, values, counts), rest): ((u128, Vec<u8>, Vec<u64>), _) =
-            postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
-        if identity != self.context.identity() || !self.context.program.restore_values(&values) {
-            return Err(mismatch());
-        }
-        self.context.witness_counts.iter().zip(counts).for_each(|(count, value)| count.store(value, Ordering::Relaxed));
-        let is_restored = appended_flags(rest).is_some_and(|[flags]| self.context.program.probes().restore(&flags));
-        self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
-        self.has_started.store(true, Ordering::Relaxed);
-        Ok(())
+        self.restore(saved)
+    }
+
+    fn keep_blocks(&self, write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>) -> std::io::Result<()> {
+        self.context.program.each_value_block(write)
+    }
+
+    fn recall_block(&self, block: &[u32]) -> bool {
+        self.context.program.restore_value_block(block)
     }
 
     fn initial(&self) -> Result<Vec<u32>, EvalError> {
@@ -526,13 +537,25 @@ impl System for Specification {
     fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
         let (mut evaluator, mut row, mut count) = (Evaluator::new(self.context.program.clone()), Vec::new(), 0);
         evaluator.mute(self.has_started.swap(true, Ordering::Relaxed));
+
+        let is_reduced = self.context.marks_excluded || self.context.has_view;
+        let mut classifier = is_reduced.then(|| Evaluator::new(self.context.program.clone()));
+        classifier.iter_mut().for_each(|classifier| classifier.mute(evaluator.is_muted()));
+        let mut classified = Ok(());
+
         let result = evaluator.each_initial(&mut |state| {
             row.clear();
             row.extend(state.iter().copied().chain(self.context.max_level.map(|_| 1)));
+            if let Some(classifier) = &mut classifier {
+                classified = self.context.classify_initial(classifier, count as usize, &mut row);
+                if classified.is_err() {
+                    return ControlFlow::Break(());
+                }
+            }
             count += 1;
             visit(&row)
         });
         self.context.program.update_statistics(|statistics| statistics.initial = statistics.initial.max(count));
-        result.map_err(|error| EvalError(self.context.message(&error)))
+        classified.and(result.map_err(|error| EvalError(self.context.message(&error))))
     }
 }

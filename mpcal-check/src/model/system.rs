@@ -153,6 +153,19 @@ pub trait System: Sync {
         Err("this system does not support checkpoints: only an `Interpreted` model can be resumed".to_owned())
     }
 
+    /// Passes further data for a checkpoint to `write`, in blocks. Unlike [`keep`](Self::keep), this needs no copy of the
+    /// data, so it works when memory is short.
+    #[doc(hidden)]
+    fn keep_blocks(&self, _write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    /// Restores one of the [blocks](Self::keep_blocks), before [`recall`](Self::recall). Returns `false` if it is invalid.
+    #[doc(hidden)]
+    fn recall_block(&self, _block: &[u32]) -> bool {
+        false
+    }
+
     /// Returns the initial states, concatenated into one vector of [`width`](Self::width) ids per state.
     ///
     /// # Errors

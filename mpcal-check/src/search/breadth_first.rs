@@ -308,14 +308,24 @@ fn resume<S: System>(
 ) -> Result<SearchCounters, Error> {
     let to_error = |error| Error::Resume { file: file.to_owned(), error };
     let mut has_graph = false;
-    let restored =
-        checkpoint::load(file, [&mut frontiers.level, &mut frontiers.next], visited, &mut |read, greatest| {
+    let mut are_blocks_valid = true;
+    let on_block = &mut |block: &[u32]| are_blocks_valid &= system.recall_block(block);
+    let restored = checkpoint::load(
+        file,
+        [&mut frontiers.level, &mut frontiers.next],
+        visited,
+        on_block,
+        &mut |read, greatest| {
             has_graph = liveness.as_mut().map_or(Ok(false), |monitor| monitor.graph.restore(read, greatest))?;
             Ok(())
-        });
+        },
+    );
     liveness.take_if(|_| !has_graph);
     let (counts, values, greatest) = restored.map_err(to_error)?;
     system.recall(&values, &greatest).map_err(|why| to_error(io::Error::other(why)))?;
+    if !are_blocks_valid {
+        return Err(to_error(checkpoint::corrupt()));
+    }
     if counts.deadlock != limits.deadlock {
         let setting = if counts.deadlock { "enabled" } else { "disabled" };
         let message =
@@ -509,8 +519,13 @@ where
             deadlock: self.limits.deadlock,
             taken,
         };
+        if self.deadline.is_out_of_memory() {
+            // The counts must survive even if saving exhausts the memory.
+            (self.on_progress)(self.counts(depth.max(1), (level.len() + next.len()) as u64));
+        }
         let saved = match self.system.keep() {
-            Some(values) => {
+            Some(head) => {
+                let values = checkpoint::Values { head: &head, blocks: &|write| self.system.keep_blocks(write) };
                 self.with_graph(|graph| checkpoint::save(file, &counts, &values, [level, next], &self.visited, graph))
             }
             None => Err(io::Error::other("cannot write a checkpoint: only an `Interpreted` model can be resumed")),

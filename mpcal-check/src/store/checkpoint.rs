@@ -7,7 +7,8 @@
 //! 3. The frontier blocks of the current level, then those of the next level.
 //! 4. For each of the two levels, the frontier states that turned out to be duplicates.
 //! 5. The visited set.
-//! 6. If the search has recorded a graph for liveness checking, a marker and that graph.
+//! 6. The system's further blocks of values, each after a marker.
+//! 7. If the search has recorded a graph for liveness checking, a marker and that graph.
 //!
 //! A checkpoint is written to a temporary file, flushed with fsync and then renamed over the old checkpoint.
 
@@ -27,11 +28,23 @@ use crate::store::visited::{VisitedEntry, VisitedSet};
 ///
 /// Raise the format number when the file format changes. Also raise it whenever an unchanged model gets different
 /// states or verdicts, for example after a fix to an operator or to the parsing of configurations. A checkpoint
-/// identifies its model by the source text alone, so it cannot detect such a change.
+/// identifies its model by its sources and inputs, so it cannot detect such a change.
 pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 7");
 
 /// The block that ends the visited set if a graph follows. No batch of visited states has this length.
 const GRAPH_MARKER: &[u8] = b"graph";
+
+/// The block that precedes each block of values. No batch of visited states has this length.
+const VALUES_MARKER: &[u8] = b"values";
+
+/// A function that passes blocks of values to its argument.
+type ValueWriter<'v> = &'v dyn Fn(&mut dyn FnMut(&[u32]) -> io::Result<()>) -> io::Result<()>;
+
+/// A system's mapping from ids to values: a serialized part, and a part that is produced while it is written.
+pub(crate) struct Values<'v> {
+    pub(crate) head: &'v [u8],
+    pub(crate) blocks: ValueWriter<'v>,
+}
 
 /// A function that passes the blocks of a graph to its argument.
 pub(crate) type GraphWriter<'g> = &'g dyn Fn(&mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()>;
@@ -85,7 +98,7 @@ type CheckpointHeader<'h, C> = (&'h str, C, [usize; 2], u64);
 pub(crate) fn save(
     file: &Path,
     counts: &SearchCounters,
-    values: &[u8],
+    values: &Values<'_>,
     levels: [&mut Frontier; 2],
     visited: &VisitedSet,
     graph: Option<GraphWriter<'_>>,
@@ -106,7 +119,7 @@ pub(crate) fn save(
 fn write_file(
     file: File,
     counts: &SearchCounters,
-    values: &[u8],
+    values: &Values<'_>,
     levels: [&mut Frontier; 2],
     visited: &VisitedSet,
     graph: Option<GraphWriter<'_>>,
@@ -117,7 +130,7 @@ fn write_file(
     let head: CheckpointHeader<'_, &SearchCounters> =
         (VERSION, counts, [levels[0].len(), levels[1].len()], visited.len());
     let head = postcard::to_allocvec(&head).map_err(io::Error::other)?;
-    [&head, values].into_iter().try_for_each(|block| write(block, &mut out))?;
+    [&head, values.head].into_iter().try_for_each(|block| write(block, &mut out))?;
     for block in levels.into_iter().flatten() {
         let packed = block.packed()?;
         write(&(packed.states as u64).to_le_bytes(), &mut out)?;
@@ -126,6 +139,10 @@ fn write_file(
     visited.duplicates().iter().try_for_each(|duplicates| write(bytemuck::cast_slice(duplicates), &mut out))?;
     let numbers = |states: Vec<VisitedEntry>| states.into_iter().map(|VisitedEntry(number)| number).collect::<Vec<_>>();
     visited.for_each_batch(|states| write(bytemuck::cast_slice(&numbers(states)), &mut out))?;
+    (values.blocks)(&mut |block| {
+        write(VALUES_MARKER, &mut out)?;
+        write(bytemuck::cast_slice(block), &mut out)
+    })?;
     if let Some(graph) = graph {
         write(GRAPH_MARKER, &mut out)?;
         graph(&mut |block| write(block, &mut out))?;
@@ -134,7 +151,7 @@ fn write_file(
 }
 
 /// Restores a search from the checkpoint in `file`. Fills `levels` (the current and the next frontier) and `visited`,
-/// which must all be empty. Calls `graph` if the checkpoint has a graph for liveness checking.
+/// which must all be empty. Calls `on_values` with each block of values, and `graph` if there is a graph.
 ///
 /// A state is stored as a vector of ids, and each id stands for a value. The result has three parts:
 ///
@@ -145,6 +162,7 @@ pub(crate) fn load(
     file: &Path,
     levels: [&mut Frontier; 2],
     visited: &mut VisitedSet,
+    on_values: &mut dyn FnMut(&[u32]),
     graph: GraphLoader<'_>,
 ) -> io::Result<(SearchCounters, Vec<u8>, Vec<u32>)> {
     let mut input = BlockReader::open(file)?;
@@ -169,6 +187,10 @@ pub(crate) fn load(
     visited.restore_duplicates([input.numbers()?, input.numbers()?]);
     while input.left > 0 {
         let block = input.block()?;
+        if block == VALUES_MARKER {
+            on_values(&input.numbers()?);
+            continue;
+        }
         if block == GRAPH_MARKER {
             graph(&mut || input.block(), &mut greatest)?;
             break;
@@ -244,7 +266,8 @@ mod tests {
         let (counts, visited) = (SearchCounters::default(), VisitedSet::new(u64::MAX, directory.path()));
         std::fs::write(&file, "earlier").unwrap();
         let graph: GraphWriter<'_> = &write_to_full_disk;
-        assert!(save(&file, &counts, &[], [&mut level, &mut next], &visited, Some(graph)).is_err());
+        let values = Values { head: &[], blocks: &|_| Ok(()) };
+        assert!(save(&file, &counts, &values, [&mut level, &mut next], &visited, Some(graph)).is_err());
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "earlier");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
     }

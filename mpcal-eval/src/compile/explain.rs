@@ -261,7 +261,7 @@ impl<'s> Compiler<'s> {
                 Binding::Operator(_) => return None,
             };
             let value = displayed(&mut self.machine, &code)?;
-            Some((self.spec.local_names.get(&id)?.clone(), self.machine.store.to_value(value)))
+            Some((self.spec.local_names.get(&id)?.clone(), self.machine.store.to_displayed(value)))
         };
         ids.into_iter().filter_map(binding).collect()
     }
@@ -306,8 +306,8 @@ impl<'s> Compiler<'s> {
 
     fn operand(&self, term: &Term, path: &[ValueId], (value, is_element): (ValueId, bool)) -> Operand {
         let store = &self.machine.store;
-        let path = path.iter().map(|key| store.to_value(*key)).collect();
-        Operand { location: term.location, path, is_element, value: store.to_value(value) }
+        let path = path.iter().map(|key| store.to_displayed(*key)).collect();
+        Operand { location: term.location, path, is_element, value: store.to_displayed(value) }
     }
 
     /// Adds the parts of the operands that make a false `=`, `\in` or `\subseteq` false. Returns `None` for any other

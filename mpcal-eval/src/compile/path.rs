@@ -124,7 +124,7 @@ impl PathFinder {
                 Mark::Witness(element, binding) => {
                     let force = |m: &mut Machine| m.resolve(element).and_then(|element| m.force(element));
                     let forced = self.machine.enter_bounded(STEP_BUDGET, force).ok().filter(|own| !own.is_lazy());
-                    let Some(value) = forced.map(|element| self.machine.store.to_value(element)) else { continue };
+                    let Some(value) = forced.map(|element| self.machine.store.to_displayed(element)) else { continue };
                     path.decisions.extend(binding.map(|(set, name)| (set, Decision::Binding(name, value.clone()))));
                     path.witnesses.push(value);
                 }

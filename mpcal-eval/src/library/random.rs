@@ -1,5 +1,7 @@
 //! `RandomElement` and the module `Randomization`. A set of functions or subsets is sampled without being enumerated.
 
+use std::sync::atomic::Ordering;
+
 use foldhash::HashSet;
 
 use super::collections::{natural, tabulate};
@@ -10,10 +12,23 @@ use crate::value::{Symbolic, ValueId};
 const RANDOMIZATION: Module = Module::overrides("Randomization");
 
 pub(super) const TABLE: &[Native] = &[
-    Module::overrides("TLC").impure("RandomElement", &[0], |m, a, _| element(m, a[0])).passing(Passing::Symbolic),
-    RANDOMIZATION.impure("RandomSubset", &[0, 0], subset).passing(Passing::Symbolic),
-    RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], set_of_subsets),
+    Module::overrides("TLC")
+        .impure("RandomElement", &[0], |m, a, _| element(drawing(m), a[0]))
+        .passing(Passing::Symbolic),
+    RANDOMIZATION
+        .impure("RandomSubset", &[0, 0], |m, a, operators| subset(drawing(m), a, operators))
+        .passing(Passing::Symbolic),
+    RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], |m, a, operators| set_of_subsets(drawing(m), a, operators)),
 ];
+
+/// Records that the results of the check depend on its seed, and returns `m`.
+fn drawing(m: &mut Machine) -> &mut Machine {
+    // Storing every time would make the threads contend for the flag.
+    if !m.run.has_drawn.load(Ordering::Relaxed) {
+        m.run.has_drawn.store(true, Ordering::Relaxed);
+    }
+    m
+}
 
 /// Returns a uniformly distributed element of a finite set.
 fn element(m: &mut Machine, value: ValueId) -> Eval {

@@ -68,6 +68,8 @@ pub(crate) struct Run {
     pub(crate) cached: Mutex<BTreeMap<(usize, Value), Value>>,
     /// `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
     pub(crate) is_exiting: AtomicBool,
+    /// `true` once an operator has made a random choice.
+    pub(crate) has_drawn: AtomicBool,
     /// The terms for which TLC may have another result.
     pub(crate) differences: Mutex<BTreeSet<(Location, Difference)>>,
     /// The model values of the configuration, followed by those that the specification has created.
@@ -91,6 +93,7 @@ impl Run {
             registers: Mutex::default(),
             cached: Mutex::default(),
             is_exiting: AtomicBool::new(false),
+            has_drawn: AtomicBool::new(false),
             differences: Mutex::default(),
             libraries,
         }

@@ -11,7 +11,7 @@ use super::digests::{Digests, Permutations};
 use super::Program;
 use crate::compile::{Label, Solution, COLLECT};
 use crate::machine::{Error, Eval, Failed, Machine, NEXT, NOW};
-use crate::value::{Unstorable, ValueId, MAX_DEPTH};
+use crate::value::{Store, Unstorable, ValueId, MAX_DEPTH};
 
 /// The growth in bytes after which a thread discards its values and memo tables, and starts again from the constants.
 const MAX_GROWTH: u64 = 600 << 20;
@@ -31,7 +31,7 @@ pub struct Evaluator {
     digests: Digests,
     /// `true` if `digests` has the hashes of the current state.
     has_digests: bool,
-    /// The hashes from which random choices are seeded in a portable program. They ignore `SYMMETRY` and `VIEW`.
+    /// The hashes that ignore `SYMMETRY` and `VIEW`. They also seed the random choices of a portable program.
     seeds: Digests,
 }
 
@@ -356,12 +356,34 @@ impl Evaluator {
         Ok(self.digests.of_changes(&self.program.permutations, &self.machine, writes))
     }
 
+    /// Returns a hash like [`digest`](Self::digest), but without regard to the `VIEW` and the `SYMMETRY`.
+    #[doc(hidden)]
+    pub fn exact_digest(&mut self, successor: Option<usize>) -> u128 {
+        let identity = Permutations::identity();
+        self.seeds.load(&identity, &self.machine);
+
+        let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
+        let writes = self.found.writes[start as usize..end as usize].iter().copied();
+        self.seeds.of_changes(&identity, &self.machine, writes)
+    }
+
     /// Returns the name and value of each variable in the current state.
     pub fn variables(&mut self) -> Vec<(Arc<str>, Value)> {
+        self.converted_variables(Store::to_value)
+    }
+
+    /// Returns the [`variables`](Self::variables) for display. A value that repeats its parts too often to be printed
+    /// becomes a model value, whose name is the start of its text.
+    #[doc(hidden)]
+    pub fn displayed_variables(&mut self) -> Vec<(Arc<str>, Value)> {
+        self.converted_variables(Store::to_displayed)
+    }
+
+    fn converted_variables(&mut self, convert: fn(&Store, ValueId) -> Value) -> Vec<(Arc<str>, Value)> {
         let layout = &self.machine.state.layout;
         let names = layout.variables[..layout.state_count].to_vec();
         let value = |m: &mut Machine, at| {
-            m.variable(at).and_then(|value| m.resolve(value)).map(|value| m.store.to_value(value))
+            m.variable(at).and_then(|value| m.resolve(value)).map(|value| convert(&m.store, value))
         };
         let values = self.machine.enter(|m| (0..names.len()).map(|at| value(m, at)).collect::<Eval<Vec<_>>>());
         names.into_iter().zip(values.unwrap_or_default()).collect()
@@ -372,6 +394,6 @@ impl Evaluator {
         let (code, m) = (self.program.alias.as_ref()?, &mut self.machine);
         let record = m.enter(|m| code.forced(m)).ok().filter(|value| m.store.is_record(*value))?;
         let fields = m.store.items(m.store.shape(record)).iter().zip(m.store.items(record));
-        Some(fields.map(|(name, value)| (m.store.name(*name).clone(), m.store.to_value(*value))).collect())
+        Some(fields.map(|(name, value)| (m.store.name(*name).clone(), m.store.to_displayed(*value))).collect())
     }
 }

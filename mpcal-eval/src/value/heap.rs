@@ -83,6 +83,11 @@ impl<const SHIFT: u32> Heap<SHIFT> {
         }
         let payload = u32::try_from(self.words.len() >> SHIFT).ok().filter(|payload| *payload < PAYLOAD_MASK);
         let id = ValueId::new(tag, payload.expect("evaluation stops before a heap is full"));
+        let word_count = HEADER + items.len() + (1 << SHIFT);
+        if self.words.try_reserve(word_count).is_err() {
+            // Doubling can fail long before the budget for values is reached.
+            self.words.reserve_exact(word_count + self.words.len() / 4);
+        }
         self.words.extend([ValueId(items.len() as u32), ValueId::NONE, shape]);
         self.words.extend_from_slice(items);
         self.words.resize(self.words.len().next_multiple_of(1 << SHIFT), ValueId::NONE);
@@ -151,7 +156,8 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
     /// Returns the ids of all nodes, oldest first. A node's items are older than the node.
     pub(super) fn ids(&self) -> Vec<ValueId> {
-        let mut ids: Vec<_> = self.table.iter().filter(|entry| **entry != 0).map(|e| ValueId(*e as u32)).collect();
+        let mut ids = Vec::with_capacity(self.count);
+        ids.extend(self.table.iter().filter(|entry| **entry != 0).map(|entry| ValueId(*entry as u32)));
         ids.sort_unstable_by_key(|id| id.payload());
         ids
     }

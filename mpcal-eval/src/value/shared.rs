@@ -57,17 +57,24 @@ impl SharedStore {
         (heap.shape(id), heap.items(id).to_vec())
     }
 
-    /// Returns every node as its id, shape, length and items, oldest first.
-    pub(crate) fn save(&self) -> Vec<u32> {
-        let (heap, mut words) = (self.heap.lock(), Vec::new());
+    /// Passes every node to `write` as its id, shape, length and items, oldest first, in blocks of whole nodes.
+    pub(crate) fn save<E>(&self, mut write: impl FnMut(&[u32]) -> Result<(), E>) -> Result<(), E> {
+        const BLOCK_WORDS: usize = 1 << 16;
+        let heap = self.heap.lock();
+
+        let mut words = Vec::new();
         for id in heap.ids() {
             words.extend([id.0, heap.shape(id).0, heap.len(id) as u32]);
             words.extend(heap.items(id).iter().map(|item| item.0));
+            if words.len() >= BLOCK_WORDS {
+                write(&words)?;
+                words.clear();
+            }
         }
-        words
+        write(&words)
     }
 
-    /// Adds the nodes that [`save`](Self::save) returned. Returns `None` unless each node gets the id that it had, which
+    /// Adds the nodes that [`save`](Self::save) wrote. Returns `None` unless each node gets the id that it had, which
     /// requires that this store holds only a prefix of them.
     pub(crate) fn restore(&self, mut words: &[u32]) -> Option<()> {
         let mut heap = self.heap.lock();

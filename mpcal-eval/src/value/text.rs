@@ -2,12 +2,19 @@
 
 use std::fmt::Write;
 
+use foldhash::HashMap;
 use mpcal_values::Value;
 
 use super::{Kind, Store, Symbolic, ValueId};
 
 /// The length in bytes after which a value in an error message is cut short.
 const EXCERPT_BYTES: usize = 200;
+
+/// The number of parts up to which a value is always displayed in full.
+const DISPLAYED_PARTS: u64 = 1 << 16;
+
+/// The factor by which displaying a larger value may multiply its size, by repeating the parts that it shares.
+const MAX_EXPANSION: u64 = 1 << 11;
 
 impl Store {
     /// Returns the TLA+ text of a forced value, with sets and fields in the order of the dialect.
@@ -133,6 +140,35 @@ impl Store {
             }
             Kind::Symbolic | Kind::Place => Value::Model(self.excerpt(value).into()),
         }
+    }
+
+    /// Converts a forced value for display. Shared parts can make a value exponentially larger than its storage, and such
+    /// a value becomes a model value with an excerpt as its name.
+    pub(crate) fn to_displayed(&self, value: ValueId) -> Value {
+        let mut part_counts = HashMap::default();
+        let expanded = self.part_count(value, &mut part_counts);
+        let stored: u64 = part_counts.keys().map(|collection| self.len(*collection) as u64).sum();
+
+        if expanded > DISPLAYED_PARTS.max(stored * MAX_EXPANSION) {
+            return Value::Model(self.excerpt(value).into());
+        }
+        self.to_value(value)
+    }
+
+    /// Returns the number of parts of `value`, counting each occurrence. `known` caches it for each collection.
+    fn part_count(&self, value: ValueId, known: &mut HashMap<ValueId, u64>) -> u64 {
+        if !matches!(value.kind(), Kind::Set | Kind::Function) {
+            return 1;
+        }
+        if let Some(count) = known.get(&value) {
+            return *count;
+        }
+
+        let domain = (value.is_function() && !self.is_sequence(value)).then(|| self.shape(value));
+        let parts = self.items(value).iter().chain(&domain);
+        let count = parts.map(|part| self.part_count(*part, known)).fold(1, u64::saturating_add);
+        known.insert(value, count);
+        count
     }
 
     /// Interns a dynamic value.

@@ -59,7 +59,7 @@ impl Specification {
         let found = with_stack(|| {
             let mut evaluator = Evaluator::new(program.clone());
             evaluator.load(state.get(..program.width())?);
-            let values: Vec<_> = evaluator.variables().into_iter().map(|(_, value)| Some(value)).collect();
+            let values: Vec<_> = evaluator.displayed_variables().into_iter().map(|(_, value)| Some(value)).collect();
             mpcal_eval::explain(spec, &named(&spec.invariants, name), &named(&spec.properties, name), &values)
         });
         found.map(|found| Explanation::new(found, &self.context.sources))

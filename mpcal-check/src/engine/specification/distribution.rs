@@ -53,7 +53,7 @@ impl Distributable for Specification {
             return Err("the specification uses TLCGet or TLCSet, which need a search on one thread".to_owned());
         }
         program.make_portable();
-        Ok(Fingerprint::of_value(&(self.context.identity(), program.effective_seed(), self.finds_vacuity)).bits())
+        Ok(Fingerprint::of_value(&(self.identity(), program.effective_seed(), self.finds_vacuity)).bits())
     }
 
     #[inline]
@@ -64,6 +64,20 @@ impl Distributable for Specification {
 
     fn codec(&self) -> Box<dyn ValueCodec + '_> {
         Box::new(self.context.program.codec())
+    }
+
+    fn inputs(&self) -> Vec<u8> {
+        postcard::to_allocvec(&self.recorded_inputs()).expect("serializing to memory cannot fail")
+    }
+
+    fn merge_inputs(&self, inputs: &[u8]) -> Result<(), String> {
+        let inputs = postcard::from_bytes(inputs).map_err(|_| "the list of inputs")?;
+        self.host.as_ref().map_or(Ok(()), |host| host.merge(inputs))
+    }
+
+    fn resume_inputs(&self, inputs: &[u8]) -> Result<(), String> {
+        let inputs = postcard::from_bytes(inputs).map_err(|_| "the list of inputs is corrupt")?;
+        self.host.as_ref().map_or(Ok(()), |host| host.resume(inputs))
     }
 
     fn findings(&self) -> Vec<u8> {

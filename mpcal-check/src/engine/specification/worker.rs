@@ -10,6 +10,7 @@ use std::sync::Arc;
 use mpcal_eval::{Check, Error, Evaluator};
 
 use super::coverage::BatchRecord;
+use super::exclusion::{excluded_key, EXCLUDED};
 use super::SpecificationContext;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
@@ -35,6 +36,15 @@ pub struct SpecificationWorker {
 /// The action property that a step violates, if any, or the error from evaluating one.
 type Violation<'c> = Result<Option<&'c Check>, Failure>;
 
+/// The effect of the constraints on a step.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Admission {
+    Allowed,
+    Dropped,
+    /// A constraint excludes the step, but the search follows it in order to report a violation.
+    Reported,
+}
+
 /// The name under which an error in a liveness property or a fairness condition is reported.
 const TEMPORAL: &str = "a temporal formula";
 
@@ -43,7 +53,7 @@ impl SpecificationContext {
     #[inline]
     pub(super) fn load(&self, evaluator: &mut Evaluator, state: &StateVector) -> u32 {
         let (own, level) = state.split_at(self.program.width());
-        let level = level.first().copied().unwrap_or(0);
+        let level = level.first().map_or(0, |level| level & !EXCLUDED);
         evaluator.load(own);
         evaluator.set_level(level);
         if let Some(history) = &self.history {
@@ -54,7 +64,7 @@ impl SpecificationContext {
 
     /// Returns the first of `checks` that is false.
     #[inline]
-    fn first_false<'c>(
+    pub(super) fn first_false<'c>(
         &self,
         checks: &'c [Check],
         mut holds: impl FnMut(usize) -> Result<bool, Error>,
@@ -127,7 +137,7 @@ impl SpecificationContext {
         Ok(())
     }
 
-    /// Checks the selected step, which leads from `state` to the successor with the index `at`. Returns `true` if the
+    /// Checks the selected step, which leads from `state` to the successor with the index `at`. Returns whether the
     /// search must follow it, and the action property that it violates.
     #[inline]
     fn check_step(
@@ -136,20 +146,20 @@ impl SpecificationContext {
         state: &StateVector,
         at: usize,
         weight: u32,
-    ) -> Result<(bool, Violation<'_>), Failure> {
+    ) -> Result<(Admission, Violation<'_>), Failure> {
         let checks = self.program.checks();
         let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
         let is_allowed = is_inside
             && self.first_false(&checks.action_constraints, |predicate| evaluator.holds(predicate))?.is_none();
         // A dropped state that fails an invariant is followed all the same, so that the search reports it.
-        let mut is_followed = is_allowed;
+        let mut admission = if is_allowed { Admission::Allowed } else { Admission::Dropped };
         for check in if is_allowed { &[] } else { &checks.invariants[..] } {
             match evaluator.holds_next(check.predicate) {
                 Ok(true) => continue,
                 Ok(false) if self.is_continuing() => {
                     self.queue_step(evaluator, state, at, Failure::Invariant(check.name.clone()));
                 }
-                Ok(false) | Err(_) => is_followed = true,
+                Ok(false) | Err(_) => admission = Admission::Reported,
             }
             break;
         }
@@ -164,9 +174,12 @@ impl SpecificationContext {
         if let (Ok(Some(check)), true) = (&violated, self.is_continuing()) {
             let action = Action { process: 0, way: at as u32 };
             self.queue_step(evaluator, state, at, Failure::Property(check.name.clone(), action));
-            return Ok((is_followed, Ok(None)));
+            return Ok((admission, Ok(None)));
         }
-        Ok((is_followed || matches!(violated, Ok(Some(_))), violated))
+        if !is_allowed && matches!(violated, Ok(Some(_))) {
+            admission = Admission::Reported;
+        }
+        Ok((admission, violated))
     }
 
     /// Returns the change to the level component for a step from a state with this level, if there is one.
@@ -194,19 +207,25 @@ impl SpecificationWorker {
         }
     }
 
-    /// Checks `state`, and calls `visit` with the index of each successor that the search must follow.
+    /// Checks `state`, and calls `visit` with the index of each successor that the search must follow. For a
+    /// successor that must be marked as excluded, `visit` also gets the change that marks it.
     #[inline(always)]
     fn explore(
         &mut self,
         state: &StateVector,
-        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize) -> Result<(), Error>,
+        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
         let Self { context, evaluator, parts, taken, uncounted, batch, .. } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
         if !context.is_stack_search() {
             context.admit(evaluator, state, level)?;
         }
-        if level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some() {
+        let is_excluded = if context.marks_excluded {
+            context.is_excluded(state)
+        } else {
+            level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some()
+        };
+        if is_excluded {
             return Ok(StateStatus::Excluded);
         }
         if level == 1 && !evaluator.is_muted() {
@@ -228,13 +247,14 @@ impl SpecificationWorker {
             .any(|list| !list.is_empty());
         for at in 0..count {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
-            let (is_followed, violated) = if has_step_checks {
+            let (admission, violated) = if has_step_checks {
                 evaluator.select(at);
                 context.history.iter().for_each(|history| history.select(at));
                 context.check_step(evaluator, state, at, weight)?
             } else {
-                (true, Ok(None))
+                (Admission::Allowed, Ok(None))
             };
+            let is_followed = admission != Admission::Dropped;
             taken[label as usize] += 1;
             *uncounted += u64::from(weight) - u64::from(is_followed);
             if is_followed {
@@ -242,7 +262,9 @@ impl SpecificationWorker {
                 if let Some(batch) = batch {
                     batch.steps.push((at as u32, label));
                 }
-                visit(evaluator, parts, at).map_err(|error| context.failure("the VIEW", &error))?;
+                let is_marked = admission == Admission::Reported && context.marks_excluded;
+                let mark = is_marked.then(|| context.excluding_change(state));
+                visit(evaluator, parts, at, mark).map_err(|error| context.failure("the VIEW", &error))?;
             }
             if let Some(check) = violated? {
                 return Err(Failure::Property(check.name.clone(), Action { process: 0, way: at as u32 }));
@@ -302,7 +324,10 @@ impl Worker for SpecificationWorker {
     fn key(&mut self, state: &StateVector) -> Fingerprint {
         if self.context.program.needs_digests() {
             self.context.load(&mut self.evaluator, state);
-            // A state without a view gets its plain fingerprint. The error is reported for a step that reaches it.
+            if self.context.is_excluded(state) {
+                return excluded_key(&mut self.evaluator, None);
+            }
+            // A state without a view gets its plain fingerprint. The error is reported where it is generated.
             return self.evaluator.digest(None).map_or_else(|_| Fingerprint::of(state), Fingerprint::of_digest);
         }
         for (at, ((known, part), value)) in (0..).zip(self.parts.iter_mut().zip(state)) {
@@ -327,7 +352,14 @@ impl Worker for SpecificationWorker {
         let history = self.context.history.clone().filter(|_| !is_repeated);
         let batch_len = self.batch.as_ref().map_or(0, |batch| batch.steps.len());
 
-        let status = self.explore(state, |evaluator, _, at| {
+        let has_view = self.context.has_view;
+        let status = self.explore(state, |evaluator, _, at, mark| {
+            // `key` cannot report an error in the view.
+            if has_view && mark.is_none() {
+                evaluator.digest(Some(at))?;
+            }
+
+            let level = mark.or(level);
             next.copy_from_slice(state);
             evaluator.changes(at).iter().chain(&level).for_each(|[component, id]| next[*component as usize] = *id);
             history.iter().for_each(|history| history.replace(state, at, &next));
@@ -369,8 +401,10 @@ impl Worker for SpecificationWorker {
                 expansion.keys.push(key);
                 let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
-                    self.explore(state, |evaluator, parts, at| {
-                        let distance = if needs_digests {
+                    self.explore(state, |evaluator, parts, at, mark| {
+                        let distance = if mark.is_some() {
+                            key.distance_to(excluded_key(evaluator, Some(at)))
+                        } else if needs_digests {
                             key.distance_to(Fingerprint::of_digest(evaluator.digest(Some(at))?))
                         } else {
                             let change = |[at, id]: &[u32; 2]| {
@@ -378,7 +412,7 @@ impl Worker for SpecificationWorker {
                             };
                             evaluator.changes(at).iter().map(change).fold(Fingerprint::default(), Fingerprint::changed)
                         };
-                        let changes = match level {
+                        let changes = match mark.or(level) {
                             None => evaluator.changes(at),
                             Some(level) => {
                                 changes.clear();
@@ -462,12 +496,16 @@ impl Worker for SpecificationWorker {
     fn components(&self, state: &StateVector) -> Vec<Component> {
         components(self.displaying(state, |evaluator| {
             evaluator.select_state(state);
-            self.context.shows_alias.then(|| evaluator.alias()).flatten().unwrap_or_else(|| evaluator.variables())
+            self.context
+                .shows_alias
+                .then(|| evaluator.alias())
+                .flatten()
+                .unwrap_or_else(|| evaluator.displayed_variables())
         }))
     }
 
     fn variables(&self, state: &StateVector) -> Vec<Component> {
-        components(self.displaying(state, Evaluator::variables))
+        components(self.displaying(state, Evaluator::displayed_variables))
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {

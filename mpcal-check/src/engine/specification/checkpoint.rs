@@ -1,0 +1,86 @@
+//! The part of a checkpoint that a [`Specification`] contributes: its identity, its values and its findings so far.
+
+use std::sync::atomic::Ordering;
+
+use serde::{Deserialize, Serialize};
+
+use super::inputs::Inputs;
+use super::Specification;
+use crate::engine::vacuity::{append_flags, appended_flags};
+use crate::model::fingerprint::Fingerprint;
+
+#[derive(Serialize, Deserialize)]
+struct Header {
+    identity: u128,
+    inputs: Inputs,
+    /// The seed, if the search has drawn a random number.
+    seed: Option<u64>,
+    /// The names and the registers. The values follow in blocks of their own.
+    names: Vec<u8>,
+    witness_counts: Vec<u64>,
+    initial_exclusions: Vec<bool>,
+}
+
+impl Specification {
+    /// Returns a hash of the source text and of the rules by which it is evaluated.
+    pub(super) fn identity(&self) -> u128 {
+        let texts: Vec<_> = self.context.sources.files().map(|file| &file.text[..]).collect();
+        let follows_tlc = self.spec.dialect == mpcal_eval::spec::Dialect::Tlc;
+        Fingerprint::of_value(&(texts, follows_tlc, &self.named_properties, self.context.program.layout_description()))
+            .bits()
+    }
+
+    pub(super) fn recorded_inputs(&self) -> Inputs {
+        self.host.as_ref().map(|host| host.inputs()).unwrap_or_default()
+    }
+
+    pub(super) fn save(&self) -> Option<Vec<u8>> {
+        let context = &self.context;
+        let header = Header {
+            identity: self.identity(),
+            inputs: self.recorded_inputs(),
+            seed: context.program.used_seed(),
+            names: context.program.save_names(),
+            witness_counts: context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect(),
+            initial_exclusions: context.initial_exclusions.lock().clone(),
+        };
+        let saved = postcard::to_allocvec(&header).ok()?;
+
+        if !self.finds_vacuity || self.has_lost_flags.load(Ordering::Relaxed) {
+            return Some(saved);
+        }
+        append_flags(saved, &[context.program.probes().save()])
+    }
+
+    pub(super) fn restore(&self, saved: &[u8]) -> Result<(), String> {
+        const MISMATCH: &str = "the checkpoint belongs to another specification or another configuration";
+        let context = &self.context;
+        let (header, rest): (Header, _) = postcard::take_from_bytes(saved).map_err(|_| MISMATCH)?;
+
+        // The inputs and the seed can change the layout of a state, so they are the more precise cause.
+        let has_environment = header.inputs.has_environment();
+        if let Some(host) = &self.host {
+            host.resume(header.inputs)?;
+        }
+        if let Some(seed) = header.seed.filter(|seed| !context.program.resume_seed(*seed)) {
+            return Err(format!("the search has made random choices with the seed {seed}: resume with the same seed"));
+        }
+        if header.identity != self.identity() {
+            return Err(MISMATCH.to_owned());
+        }
+        if !context.program.restore_values(&header.names) {
+            let changed = "the environment that `IOEnv` reads has changed: resume with the same variables";
+            return Err(if has_environment { changed } else { MISMATCH }.to_owned());
+        }
+
+        for (count, saved) in context.witness_counts.iter().zip(header.witness_counts) {
+            count.store(saved, Ordering::Relaxed);
+        }
+        *context.initial_exclusions.lock() = header.initial_exclusions;
+
+        let has_flags = appended_flags(rest).is_some_and(|[flags]| context.program.probes().restore(&flags));
+        self.has_lost_flags.store(!has_flags, Ordering::Relaxed);
+        self.has_started.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+}
