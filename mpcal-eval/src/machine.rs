@@ -113,8 +113,11 @@ pub(crate) struct Machine {
     pub(crate) level: u32,
     /// `true` while steps are computed a second time, for display. Operators must then print and write nothing.
     pub(crate) is_replaying: bool,
-    /// The text of the arguments of the action on the current path, while [`MemoTables::is_tracing`] is set.
-    pub(crate) traced_arguments: Vec<String>,
+    /// The text and value of each argument of the action on the current path, while
+    /// [`MemoTables::is_tracing`] is set.
+    pub(crate) traced_arguments: Vec<(String, Option<mpcal_values::Value>)>,
+    /// `true` if `traced_arguments` needs the values, which can be much larger than their excerpts.
+    pub(crate) keeps_arguments: bool,
     /// `true` to fail wherever the generated Rust fails, even if TLC would not evaluate the failing part.
     pub(crate) is_strict: bool,
     /// `true` while a caller collects values outside the machine, so that no [`Region`] may move them.
@@ -172,6 +175,7 @@ impl Machine {
             level: 0,
             is_replaying: false,
             traced_arguments: Vec::new(),
+            keeps_arguments: false,
             is_strict: false,
             is_pinned: false,
             is_watching: dialect == Dialect::Rust,

@@ -24,6 +24,8 @@ Diameter == PrintT(<<"diameter", TLCGet("stats").diameter>>)
 Shown == Small \/ Print(Trace, FALSE)
 Short == Len(Trace) < 3
 Named == TLCGet("action").name = IF Len(Trace) = 1 THEN "Init" ELSE IF x = 0 THEN "Reset" ELSE "Add"
+Added == x = 0 \/ TLCGet("action").context.k = x - Trace[Len(Trace) - 1].x
+Arguments == PrintT({e[2].context : e \in CounterExample.action}) /\ TLCGet("distinct") > 0
 Unnamed == x >= 0 /\ TLCGet("action").name = "UnnamedAction"
 Red == x >= 0 /\ TLCGet("-Dcolour") = "red"
 Edges == Print({<<e[1][1], e[2].name, e[3][1]>> : e \in CounterExample.action}, TLCGet("distinct") < 0)

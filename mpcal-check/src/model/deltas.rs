@@ -82,6 +82,16 @@ impl DeltaTable {
         Self { shared: shared.clone(), ..Self::default() }
     }
 
+    /// Discards the deltas of a table that no other thread reads. A single page is reused, because a batch of one state
+    /// would otherwise pay for a new one.
+    #[cfg(feature = "interpret")]
+    pub(crate) fn clear(&mut self) {
+        match &self.pages[..] {
+            [page] => self.free = 0..page.len(),
+            _ => *self = Self::default(),
+        }
+    }
+
     /// Makes the deltas that other threads have stored readable through this handle, by fetching any newly allocated
     /// pages. Call this before using a delta id that came from another thread.
     #[inline]

@@ -76,7 +76,8 @@ impl Expansion {
     #[cfg(feature = "interpret")]
     pub(crate) fn with_own_deltas(&mut self, fill: impl FnOnce(&mut Self, &mut DeltaTable)) -> ExpansionView<'_> {
         self.clear();
-        let mut deltas = DeltaTable::default();
+        let mut deltas = std::mem::take(&mut self.deltas);
+        deltas.clear();
         fill(self, &mut deltas);
         self.deltas = deltas;
         ExpansionView { expansion: self, deltas: &self.deltas }

@@ -425,15 +425,18 @@ fn disjunction(location: Location, goal: Goal, flags: Arc<[Flag]>, parts: Vec<Ac
     })
 }
 
-/// Runs `action` with the text of its arguments in [`Machine::traced_arguments`].
+/// Runs `action` with its arguments in [`Machine::traced_arguments`].
 #[cold]
 fn trace(m: &mut Machine, arguments: &[Option<Code>], action: &Action, next: Continuation<'_>) -> Eval<bool> {
-    let mut texts = Vec::new();
+    let mut traced = Vec::new();
     for argument in arguments {
         let value = argument.as_ref().map(|code| m.catch(|m| code.forced(m))).transpose()?;
-        texts.push(value.and_then(Result::ok).map_or_else(|| "…".to_owned(), |value| m.excerpt(value)));
+        traced.push(match value.and_then(Result::ok) {
+            Some(value) => (m.excerpt(value), m.keeps_arguments.then(|| m.store.to_value(value))),
+            None => ("…".to_owned(), None),
+        });
     }
-    let outer = std::mem::replace(&mut m.traced_arguments, texts);
+    let outer = std::mem::replace(&mut m.traced_arguments, traced);
     let is_done = action.run(m, next);
     m.traced_arguments = outer;
     is_done

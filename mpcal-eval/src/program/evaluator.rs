@@ -230,11 +230,13 @@ impl Evaluator {
     pub fn compute_successors_with_arguments(&mut self, arguments: &mut Vec<Vec<Option<Value>>>) -> Result<(), Error> {
         let arguments = RefCell::new(arguments);
         self.machine.memo.is_tracing = true;
+        self.machine.keeps_arguments = true;
         let computed = self.collect_successors(&|m| {
-            arguments.borrow_mut().push(Vec::new());
+            arguments.borrow_mut().push(m.traced_arguments.iter().map(|(_, value)| value.clone()).collect());
             COLLECT(m)
         });
         self.machine.memo.is_tracing = false;
+        self.machine.keeps_arguments = false;
         computed
     }
 
@@ -283,7 +285,8 @@ impl Evaluator {
                 let (count, text) = &mut *found.borrow_mut();
                 *count += 1;
                 if *count > at {
-                    let (name, arguments) = (&labels[m.state.label as usize].name, m.traced_arguments.join(", "));
+                    let name = &labels[m.state.label as usize].name;
+                    let arguments = m.traced_arguments.iter().map(|(text, _)| &**text).collect::<Vec<_>>().join(", ");
                     *text = if arguments.is_empty() { name.to_string() } else { format!("{name}({arguments})") };
                 }
                 Ok(*count > at)

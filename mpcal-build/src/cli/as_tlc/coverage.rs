@@ -18,7 +18,10 @@ pub(super) fn print(out: &Printer, system: &Specification, sources: &Sources, in
     if let Some((name, body)) = system.initial_predicate() {
         print_row(Code::CoverageInitial, name, body, initial);
     }
-    for (name, body, counts) in system.action_coverage() {
+
+    let mut actions: Vec<_> = system.action_coverage().collect();
+    actions.sort_by_key(|(_, body, _)| body.start);
+    for (name, body, counts) in actions {
         print_row(Code::CoverageAction, name, body, counts);
     }
     out.info(Code::CoverageEnd, "End of statistics.");
