@@ -138,11 +138,7 @@ fn a_read_only_file_is_left_alone() {
         permissions.set_readonly(on);
         fs::set_permissions(&file, permissions).unwrap();
     };
-    for (text_before, arguments) in [
-        (&before, &["pluscal", "macros.tla"][..]),
-        (&loose, &["fmt", "macros.tla"][..]),
-        (&before, &["rust", "macros.tla", "-o", "macros.tla"][..]),
-    ] {
+    for (text_before, arguments) in [(&before, &["pluscal", "macros.tla"][..]), (&loose, &["fmt", "macros.tla"][..])] {
         fs::write(&file, text_before).unwrap();
         lock(true);
         let output = mpcal(directory.path(), arguments);
@@ -159,6 +155,11 @@ fn a_read_only_file_is_left_alone() {
     assert!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.success());
     lock(true);
     assert!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.success());
+
+    // The copy is read-only too.
+    fs::copy(&file, directory.path().join("locked.rs")).unwrap();
+    let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "locked.rs"]);
+    assert!(output.status.code() == Some(2) && text(&output).contains("the file is read-only"), "{}", text(&output));
     lock(false);
 }
 
