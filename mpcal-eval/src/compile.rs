@@ -72,6 +72,12 @@ pub(crate) struct Compiler<'s> {
     pub(crate) is_stateful: bool,
     /// `true` if the code has an operator with a side effect or a random result.
     pub(crate) is_impure: bool,
+    /// `true` if the code so far may run a command.
+    has_commands: bool,
+    /// `true` if the initial predicate may run a command.
+    pub(crate) starts_with_commands: bool,
+    /// The predicates that evaluate the parts of fairness conditions that the next-state relation lacks.
+    pub(crate) unexplored: Vec<usize>,
     term_count: usize,
     /// The variables that an enclosing term has already found to be unchanged.
     unchanged: Vec<usize>,
@@ -119,6 +125,9 @@ impl<'s> Compiler<'s> {
             update_depths: vec![0; spec.variables.len()],
             is_stateful: false,
             is_impure: false,
+            has_commands: false,
+            starts_with_commands: false,
+            unexplored: Vec::new(),
             term_count: 0,
             unchanged: Vec::new(),
             enumerated: HashSet::default(),
@@ -133,6 +142,13 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if inlining has produced too much code, in which case the code is incomplete.
     pub(crate) fn is_too_large(&self) -> bool {
         self.term_count > MAX_TERMS
+    }
+
+    /// Compiles the conjunction of `parts` as the initial predicate of the specification with this name.
+    pub(crate) fn initial_predicate(&mut self, name: &Arc<str>, parts: &[Scoped<'s>]) -> Action {
+        let action = self.relation(name, parts, Goal::Initial);
+        self.starts_with_commands = self.has_commands && parts.iter().any(|part| self.summary(*part).has_output);
+        action
     }
 
     fn count_term(&mut self, t: Scoped<'s>) -> Result<(), Code> {

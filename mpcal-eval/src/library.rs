@@ -77,7 +77,11 @@ impl Module {
 impl Native {
     /// Returns `true` if the number of evaluations of this impure operator can be observed.
     pub(crate) fn has_output(&self) -> bool {
-        ["Print", "Write", "Serialize", "Exec", "TLCSet"].iter().any(|verb| self.name.contains(verb))
+        self.runs_command() || ["Print", "Write", "Serialize", "TLCSet"].iter().any(|verb| self.name.contains(verb))
+    }
+
+    pub(crate) fn runs_command(&self) -> bool {
+        self.module == "IOUtils" && self.name.contains("Exec")
     }
 
     const fn passing(self, passing: Passing) -> Self {

@@ -17,7 +17,7 @@ use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scope
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
 use crate::probe::Probes;
-use crate::spec::{Behaviour, Location, NamedTerm, Spec};
+use crate::spec::{Behaviour, Dialect, Location, NamedTerm, Spec};
 use crate::value::ValueId;
 
 /// The reason why a specification cannot be checked.
@@ -30,6 +30,8 @@ pub enum SetupError {
     Assumption(Error),
     /// A formula that the configuration names has an unsupported form, or a constant part of it has no value.
     Formula(Error),
+    /// A property quantifies over an empty set, so that there is nothing to check.
+    Tautology(Error),
 }
 
 /// A predicate of a [`Program`], with the name of the configuration entry that it comes from.
@@ -62,6 +64,8 @@ pub struct Checks {
     pub possibilities: Vec<Check>,
     /// The temporal conjuncts of the specification. They are compiled only if there is a liveness property.
     pub fairness: Vec<Temporal>,
+    /// The predicates of those conjuncts that must be evaluated in each state, because TLC reports their errors.
+    pub fairness_guards: Vec<usize>,
     /// The liveness properties, each with its name.
     pub liveness: Vec<(Arc<str>, Temporal)>,
 }
@@ -120,7 +124,7 @@ fn behaviour<'s>(
             }
         }
     };
-    Ok((compiler.relation(name, &initial, Goal::Initial), compiler.relation(name, &next, Goal::Successors), temporal))
+    Ok((compiler.initial_predicate(name, &initial), compiler.relation(name, &next, Goal::Successors), temporal))
 }
 
 fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<'s>>) -> Result<Checks, Error> {
@@ -140,6 +144,7 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
         ..Checks::default()
     };
     for NamedTerm { name, term } in &spec.properties {
+        compiler.watch_property(Scoped::closed(term));
         for obligation in compiler.obligations(Scoped::closed(term))? {
             let (list, t) = match obligation {
                 Obligation::Initially(t) => (&mut checks.initial, t),
@@ -154,7 +159,10 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
         }
     }
     if !checks.liveness.is_empty() {
+        // The liveness check evaluates the predicates of the properties in every state.
+        compiler.unexplored.clear();
         checks.fairness = fairness.into_iter().map(|t| compiler.temporal(t, 0)).collect::<Result<_, _>>()?;
+        checks.fairness_guards = std::mem::take(&mut compiler.unexplored);
     }
     Ok(checks)
 }
@@ -169,6 +177,7 @@ impl Program {
     /// Fails if an assumption does not hold, or if the specification or a property has an unsupported form.
     pub fn new(spec: &Spec, options: Options) -> Result<Self, SetupError> {
         let mut compiler = Compiler::new(spec, Machine::new(spec, spec.dialect, options));
+        compiler.machine.is_replaying = compiler.machine.run.options.mutes_setup;
         if compiler.machine.run.options.has_probes {
             spec.invariants.iter().for_each(|NamedTerm { name, term }| compiler.probe_implications(name, term));
         }
@@ -177,6 +186,13 @@ impl Program {
             let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));
             if !holds.map_err(SetupError::Assumption)? {
                 return Err(SetupError::FalseAssumption(term.location));
+            }
+        }
+
+        for NamedTerm { name, term } in spec.properties.iter().filter(|_| spec.dialect == Dialect::Tlc) {
+            if let Some(location) = compiler.empty_quantifier(Scoped::closed(term)) {
+                let message = format!("the property {name} quantifies over an empty set, so there is nothing to check");
+                return Err(SetupError::Tautology(Error::new(message, Some(location))));
             }
         }
         Self::compile(compiler, spec).map_err(SetupError::Formula)
@@ -204,7 +220,10 @@ impl Program {
             })?,
             _ => Permutations::identity(),
         };
-        if let Some((initial, _)) = &behaviour {
+        machine.is_replaying = false;
+
+        // Choosing a layout evaluates the initial predicate, and a command cannot be muted.
+        if let Some((initial, _)) = behaviour.as_ref().filter(|_| !compiler.starts_with_commands) {
             splitting::choose_layout(&mut machine, initial, &update_depths, &permutations);
         }
         Ok(Self {
@@ -285,6 +304,18 @@ impl Program {
     /// Changes the statistics that the specification reads with `TLCGet`.
     pub fn update_statistics(&self, update: impl FnOnce(&mut Statistics)) {
         update(&mut self.prototype.run.statistics.lock());
+    }
+
+    /// Runs `work`, which repeats an evaluation, and then undoes its calls of `TLCSet`.
+    pub fn preserving_registers<T>(&self, work: impl FnOnce() -> T) -> T {
+        if !self.is_stateful {
+            return work();
+        }
+
+        let saved = self.prototype.run.registers.lock().clone();
+        let result = work();
+        *self.prototype.run.registers.lock() = saved;
+        result
     }
 
     /// Stores `value` in the register `name`, as `TLCSet(name, value)` does.

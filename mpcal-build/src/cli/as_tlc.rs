@@ -333,6 +333,7 @@ impl Run<'_> {
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(host));
         options.alias = true;
+        options.mutes_setup = flags.recover.is_some();
         options.uses_stack = flags.uses_stack();
         options.counts_actions = flags.coverage.is_some();
         options.names_actions = flags.properties.names_actions();
@@ -346,6 +347,10 @@ impl Run<'_> {
                 }
                 SetupError::Assumption(cause) => {
                     (Code::AssumptionFailed, format!("Evaluating assumption failed.\n{cause}"), Status::Assumption)
+                }
+                SetupError::Tautology(cause) => {
+                    let text = format!("Temporal formula is a tautology (its negation is unsatisfiable).\n{cause}");
+                    (Code::Tautology, text, Status::LivenessEvaluation)
                 }
                 SetupError::Configuration(cause) => (Code::General, cause, Status::ConfigurationError),
                 SetupError::Initial(cause) => (Code::General, cause, Status::SpecEvaluation),

@@ -38,6 +38,7 @@ use self::history::SearchTree;
 use self::inputs::RecordingHost;
 use self::queue::QueueTracker;
 use self::worker::SpecificationWorker;
+use crate::model::fingerprint::Fingerprint;
 use crate::model::formula::Formula;
 use crate::model::report::{Report, State, Verdict};
 use crate::model::system::{Failure, StateVector, System};
@@ -66,6 +67,9 @@ pub struct SpecificationOptions {
     pub is_simulation: bool,
     /// `true` to record what [`Specification::vacuity`] needs.
     pub finds_vacuity: bool,
+    /// `true` if the assumptions and constants must print and write nothing, because another process of a distributed
+    /// search does that, or because the search resumes from a checkpoint.
+    pub mutes_setup: bool,
     /// `true` to replace the queue of breadth-first search by a stack, as TLC's `StateDeque` does. The search then uses
     /// one thread, keeps its states in memory, and neither saves nor resumes a checkpoint.
     pub uses_stack: bool,
@@ -93,6 +97,8 @@ pub enum SetupError {
     Unsupported(String),
     /// The initial predicate cannot be evaluated.
     Initial(String),
+    /// A property quantifies over an empty set, so that there is nothing to check.
+    Tautology(String),
     /// An evaluation was abandoned because of the time limit, an interrupt or the memory budget.
     Stopped(String),
 }
@@ -104,6 +110,7 @@ impl fmt::Display for SetupError {
         | Self::Configuration(message)
         | Self::Unsupported(message)
         | Self::Initial(message)
+        | Self::Tautology(message)
         | Self::Stopped(message)) = self;
         f.write_str(message)
     }
@@ -170,6 +177,10 @@ struct SpecificationContext {
     shows_alias: bool,
     /// `true` during a breadth-first search, in which `Worker::steps` only repeats steps that `Worker::expand` has taken.
     is_breadth_first: AtomicBool,
+    /// `true` during a depth-first search of a specification with side effects, which may expand a state repeatedly.
+    mutes_revisits: AtomicBool,
+    /// The states that such a search has expanded.
+    expanded: Mutex<foldhash::HashSet<Fingerprint>>,
     /// For each entry of `_POSSIBLE`, the number of generated states or steps that have satisfied it.
     witness_counts: Vec<AtomicU64>,
     /// The source of `TLCGet("queue")`, if the specification may read it.
@@ -268,6 +279,7 @@ impl Specification {
         (own.deadline, own.interrupt) =
             (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
         own.has_probes = finds_vacuity;
+        own.mutes_setup = options.mutes_setup;
         let mut named_properties = options.system_properties.clone();
         named_properties.retain(|key, _| spec.names.iter().any(|name| name.strip_prefix("-D").unwrap_or(name) == key));
         own.properties = options.system_properties;
@@ -283,6 +295,7 @@ impl Specification {
                     SetupError::FalseAssumption(span(at), located(sources, Some(at), "this assumption is false"))
                 }
                 mpcal_eval::SetupError::Assumption(error) => convert(error, SetupError::Assumption),
+                mpcal_eval::SetupError::Tautology(error) => convert(error, SetupError::Tautology),
                 mpcal_eval::SetupError::Formula(error) => convert(error, SetupError::Configuration),
                 other => SetupError::Configuration(format!("{other:?}")),
             }
@@ -309,6 +322,8 @@ impl Specification {
             initial_exclusions: Mutex::default(),
             shows_alias: alias,
             is_breadth_first: AtomicBool::new(false),
+            mutes_revisits: AtomicBool::new(false),
+            expanded: Mutex::default(),
             witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
             queue,
             stop_reason: OnceLock::new(),
@@ -377,6 +392,13 @@ impl Specification {
         self.context.is_continuing.store(continuation.is_some(), Ordering::Relaxed);
         let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
         self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
+
+        let has_effects = self.context.program.effective_seed().is_some();
+        self.context
+            .mutes_revisits
+            .store(has_effects && matches!(search.way, Strategy::DepthFirst(_)), Ordering::Relaxed);
+        self.context.expanded.lock().clear();
+
         let search = SearchOptions { threads, ..search.clone() };
         let (report, details) = match self.context.is_stack_search() {
             true => stack::check(self, &search, continuation, on_progress)?,
@@ -424,7 +446,7 @@ impl Specification {
         let checks = self.context.program.checks();
         let safety = checks.invariants.iter().chain(&checks.initial).chain(&checks.steps).map(|check| &*check.name);
         let mut names = Vec::new();
-        for name in safety.chain(self.properties.iter().map(|property| &*property.name)) {
+        for name in safety.chain(self.spec.properties.iter().map(|property| &*property.name)) {
             names.extend((!names.contains(&name)).then_some(name));
         }
         names

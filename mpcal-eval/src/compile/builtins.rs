@@ -24,12 +24,12 @@ pub(super) fn product(location: Location, shape: ValueId, sets: Vec<Code>) -> Co
     symbolic(location, Symbolic::Product, Some(shape), sets)
 }
 
-pub(super) fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Vec<Code>) -> Code {
+fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Vec<Code>) -> Code {
     Code::at(location, move |m| {
         let start = m.stack.len();
         m.stack.extend(first);
         for set in &sets {
-            let set = set.run(m).and_then(|set| m.as_set(set))?;
+            let set = set.run(m).and_then(|set| m.as_unchecked_set(set))?;
             m.stack.push(set);
         }
         m.work += 3;
@@ -304,6 +304,7 @@ impl<'s> Compiler<'s> {
         if native.name == library::CACHE {
             return self.cached(t.with(&operands[0]), t.with(&operands[1]));
         }
+        self.has_commands |= native.runs_command();
         self.is_stateful |= native.effect == Effect::Stateful;
         self.is_impure |= matches!(native.effect, Effect::Stateful | Effect::Impure);
         let (mut values, mut operators) = (Vec::new(), Vec::new());

@@ -325,7 +325,11 @@ impl<'s> Compiler<'s> {
     fn fairness(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>, is_strong: bool) -> Temporal {
         let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
-        let disabled = Temporal::Predicate(self.add_predicate(t, enabled, false)).negated();
+        let enabled = self.add_predicate(t, enabled, false);
+        let unexplored = self.unexplored_part(action, enabled);
+        self.unexplored.extend(unexplored);
+
+        let disabled = Temporal::Predicate(enabled).negated();
         let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript));
         let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
         let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };

@@ -114,8 +114,17 @@ fn execute(m: &mut Machine, environment: ValueId, command: ValueId, arguments: O
     if words.is_empty() {
         return Err(m.mismatch("a program and its arguments", command));
     }
-    let (code, stdout, stderr) = m.run.host.run(&words, &variables).map_err(|message| m.fail(message))?;
-    Ok(outcome(m, code, &stdout, &stderr))
+
+    let invocation = (words, variables);
+    let recorded = m.run.commands.lock().get(&invocation).filter(|_| m.is_replaying).cloned();
+    let (code, stdout, stderr) = match recorded {
+        Some(result) => result,
+        None => m.run.host.run(&invocation.0, &invocation.1).map_err(|message| m.fail(message))?,
+    };
+
+    let result = outcome(m, code, &stdout, &stderr);
+    m.run.commands.lock().insert(invocation, (code, stdout, stderr));
+    Ok(result)
 }
 
 fn check_charset(m: &mut Machine, options: ValueId) -> Eval<()> {

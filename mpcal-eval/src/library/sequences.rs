@@ -161,6 +161,10 @@ fn is_finite(m: &mut Machine, value: ValueId) -> Eval<bool> {
     }
     let set = m.as_set(value)?;
     if m.size(set) != Size::Infinite {
+        // An operand may not be a set at all.
+        if matches!(m.store.form(set), Some(Symbolic::Union | Symbolic::PowerSet)) {
+            (0..m.store.len(set)).try_for_each(|at| is_finite(m, m.store.item(set, at)).map(drop))?;
+        }
         return Ok(true);
     }
     let items = m.store.items(set).to_vec();

@@ -32,6 +32,8 @@ pub struct Options {
     pub is_simulation: bool,
     /// `true` to compile [probes](crate::Probes) into the invariants and the next-state relation.
     pub has_probes: bool,
+    /// `true` to print and write nothing while the assumptions and constants are evaluated.
+    pub mutes_setup: bool,
     /// The system properties that `TLCGet("-Dname")` reads, by name.
     pub properties: BTreeMap<String, String>,
     /// The model values in the order of the configuration, by which TLC's binary format identifies them.
@@ -56,6 +58,9 @@ pub struct Statistics {
     pub walks: u64,
 }
 
+/// A program with its arguments, and its additional environment variables.
+type Invocation = (Vec<String>, Vec<(String, String)>);
+
 /// The state that all threads of one check share.
 pub(crate) struct Run {
     pub(crate) options: Options,
@@ -66,6 +71,8 @@ pub(crate) struct Run {
     pub(crate) registers: Mutex<BTreeMap<Value, Value>>,
     /// The results of `TLCCache`, by the address of the cached term and the value of the key.
     pub(crate) cached: Mutex<BTreeMap<(usize, Value), Value>>,
+    /// The latest exit code, output and error output of each command, for the steps that are computed again.
+    pub(crate) commands: Mutex<BTreeMap<Invocation, (i32, String, String)>>,
     /// `true` once the specification has asked to end the search, with `TLCSet("exit", TRUE)`.
     pub(crate) is_exiting: AtomicBool,
     /// `true` once an operator has made a random choice.
@@ -92,6 +99,7 @@ impl Run {
             statistics: Mutex::default(),
             registers: Mutex::default(),
             cached: Mutex::default(),
+            commands: Mutex::default(),
             is_exiting: AtomicBool::new(false),
             has_drawn: AtomicBool::new(false),
             differences: Mutex::default(),

@@ -111,6 +111,18 @@ impl Machine {
         }
     }
 
+    /// Returns `value` as an operand of `UNION` or of a constructor such as `SUBSET`. TLC checks that such an operand is a
+    /// set only when it uses it, so any other value is wrapped in a union that fails on each use.
+    #[inline]
+    pub(crate) fn as_unchecked_set(&mut self, value: ValueId) -> Eval {
+        if value.is_set() || value.kind() == Kind::Symbolic || self.is_strict {
+            return self.as_set(value);
+        }
+
+        let value = self.resolve(value)?;
+        Ok(if value.is_set() { value } else { self.store.symbolic(Symbolic::Union, &[value]) })
+    }
+
     /// Returns the set `low..high`.
     pub(crate) fn interval(&mut self, low: i64, high: i64) -> ValueId {
         if high < low {
@@ -265,7 +277,8 @@ impl Machine {
     pub(crate) fn finish_union(&mut self, start: usize) -> Eval {
         let end = self.stack.len();
         for at in start..end {
-            self.stack[at] = self.operand(self.stack[at])?;
+            let set = self.as_unchecked_set(self.stack[at])?;
+            self.stack[at] = self.operand(set)?;
         }
         let union = if self.stack[start..].iter().all(|set| set.is_set()) {
             self.check_size(self.stack[start..].iter().map(|set| self.store.len(*set) as u64).sum::<u64>() / 16)?;

@@ -56,7 +56,10 @@ pub(super) type Visitor<'v> = &'v mut dyn FnMut(&mut Machine, ValueId) -> Eval<b
 impl Machine {
     /// Returns the size of an explicit or symbolic set.
     pub(crate) fn size(&self, set: ValueId) -> Size {
-        let Some(form) = self.store.form(set) else { return Size::Exactly(self.store.len(set) as u64) };
+        let Some(form) = self.store.form(set) else {
+            // An unchecked operand counts as small, so that each use tries to build it and fails.
+            return if set.is_set() { Size::Exactly(self.store.len(set) as u64) } else { Size::AtMost(1) };
+        };
         if let Some(explicit) = self.store.forced(set) {
             return self.size(explicit);
         }
@@ -101,7 +104,7 @@ impl Machine {
     pub(crate) fn is_listed_in_tlc(&self, set: ValueId) -> bool {
         let operands = || self.store.items(set).iter();
         match self.store.form(set) {
-            None => true,
+            None => set.is_set(),
             Some(Symbolic::Interval) => self.size(set).is_at_most(MAX_ELEMENTS),
             Some(Symbolic::Union) => operands().all(|operand| self.is_listed_in_tlc(*operand)),
             Some(Symbolic::Intersection | Symbolic::Difference) => self.is_listed_in_tlc(self.store.item(set, 0)),
@@ -387,8 +390,10 @@ impl Machine {
 
     /// Evaluates `one = other` for two values, at least one of which is lazy.
     pub(super) fn equal_lazy(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
-        // A filter or a function equals itself only if it has a value.
-        if one == other && !matches!(self.store.form(one), Some(Symbolic::Filter | Symbolic::Function)) {
+        // A filter, a function or a union equals itself only if it has a value.
+        if one == other
+            && !matches!(self.store.form(one), Some(Symbolic::Filter | Symbolic::Function | Symbolic::Union))
+        {
             return Ok(true);
         }
         if let Some(equal) = self.equal_places(one, other) {

@@ -21,6 +21,7 @@ pub(super) fn choose_layout(machine: &mut Machine, initial: &Action, depths: &[u
         return;
     }
     let first = RefCell::new(Vec::new());
+    let registers = machine.run.registers.lock().clone();
     (machine.state.side, machine.is_replaying) = (NEXT, true);
     // An error in the initial predicate is reported by the search.
     let _ = machine.enter(|m| {
@@ -30,6 +31,8 @@ pub(super) fn choose_layout(machine: &mut Machine, initial: &Action, depths: &[u
         })
     });
     (machine.state.side, machine.is_replaying) = (NOW, false);
+    *machine.run.registers.lock() = registers;
+
     let (first, mut shapes) = (first.into_inner(), vec![Shape::Slot; depths.len()]);
     let mut slot_count = machine.state.layout.variables.len();
     let added = |shape: &Shape| if *shape == Shape::Slot { 0 } else { shape.slot_count() };

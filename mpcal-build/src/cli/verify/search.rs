@@ -202,6 +202,7 @@ impl<'r> Run<'r> {
         options.alias = flags.shows_alias();
         options.is_simulation = flags.simulate;
         options.finds_vacuity = !flags.simulate;
+        options.mutes_setup = flags.cluster.is_secondary() || search.keep.as_ref().is_some_and(|keep| keep.resume);
         let system = match Specification::new(compilation, options) {
             Ok(system) => system,
             Err(SetupError::Stopped(reason)) => {

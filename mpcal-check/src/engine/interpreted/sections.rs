@@ -112,7 +112,8 @@ impl PropertyEvaluator {
         next: &mut StateVector,
         visit: &mut impl FnMut(Action, &StateVector),
     ) -> Result<(), Failure> {
-        let is_checked = !self.shared.steps.is_empty() && state != next;
+        let is_checked = !self.shared.steps.is_empty();
+        let is_stuttering = is_checked && state == next;
         if let Some(beyond) = self.shared.exclusion_component() {
             let is_dropped = match self.first_false(|shared| &shared.action_constraints, [state, next]) {
                 Ok(violated) => violated.is_some(),
@@ -124,7 +125,8 @@ impl PropertyEvaluator {
         }
         visit(action, next);
         if is_checked {
-            if let Some(name) = self.first_false(|shared| &shared.steps, [state, next])? {
+            // A stuttering step satisfies every action property, but TLC still reports an action without a value.
+            if let Some(name) = self.first_false(|shared| &shared.steps, [state, next])?.filter(|_| !is_stuttering) {
                 return Err(Failure::Property(name, action));
             }
         }

@@ -215,6 +215,41 @@ impl SpecificationWorker {
         state: &StateVector,
         mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
+        if self.context.mutes_revisits.load(Ordering::Relaxed) {
+            let key = self.key(state);
+            if !self.context.expanded.lock().insert(key) {
+                return self.revisit(state, &mut visit);
+            }
+        }
+        self.check_and_expand(state, visit)
+    }
+
+    /// Explores `state` a second time, without its side effects.
+    #[cold]
+    #[inline(never)]
+    fn revisit(
+        &mut self,
+        state: &StateVector,
+        visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
+    ) -> Result<StateStatus, Failure> {
+        let program = self.context.program.clone();
+        if program.is_stateful() {
+            // The state may now have a lower level, which an invariant can read.
+            self.check_state(state)?;
+        }
+
+        self.evaluator.mute(true);
+        let status = program.preserving_registers(|| self.check_and_expand(state, visit));
+        self.evaluator.mute(false);
+        status
+    }
+
+    #[inline(always)]
+    fn check_and_expand(
+        &mut self,
+        state: &StateVector,
+        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
+    ) -> Result<StateStatus, Failure> {
         let Self { context, evaluator, parts, taken, uncounted, batch, .. } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
         if !context.is_stack_search() {
@@ -231,6 +266,10 @@ impl SpecificationWorker {
         if level == 1 && !evaluator.is_muted() {
             context.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
         }
+        for guard in &checks.fairness_guards {
+            evaluator.holds(*guard).map_err(|error| context.failure(TEMPORAL, &error))?;
+        }
+
         let computed = match &context.history {
             None => evaluator.compute_successors(),
             Some(history) => history.compute_successors(evaluator),
@@ -461,7 +500,9 @@ impl Worker for SpecificationWorker {
         let is_constrained = level == 1 && !context.program.is_stateful();
         let constraints = if is_constrained { &context.program.checks().constraints[..] } else { &[] };
         let result = context.first_false(constraints, |predicate| evaluator.holds(predicate));
-        let result = result.and_then(|_| context.check_current(evaluator, Some(state), level));
+        let result = result.and_then(|_| {
+            context.program.preserving_registers(|| context.check_current(evaluator, Some(state), level))
+        });
         self.evaluator.mute(false);
         result
     }
