@@ -2,6 +2,9 @@
 
 #![cfg(feature = "cli")]
 
+mod evaluation;
+mod project;
+
 use std::fs;
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
@@ -92,6 +95,7 @@ fn each_difference_is_reported_at_its_expression() {
         (r#"{[a |-> 1, b |-> 0], [a |-> 2, c |-> 0], [a |-> "x", b |-> 0]}"#, "refuse to compare"),
         (r#"{IF n = 1 THEN n ELSE "two" : n \in 1..2}"#, "refuse to compare"),
         (r#"UNION {{1}, {"a", "b"}}"#, "refuse to compare"),
+        (r#"x \in {0, 1} \cup {"a"}"#, "refuse to compare"),
         (r#"{1} \ {"a"}"#, "refuse to compare"),
         (r#"1 :> 0 @@ "a" :> 0"#, "refuse to compare"),
         (r#"[v |-> 1, k |-> 1] = [v |-> "a", k |-> 2]"#, "refuse to compare"),
@@ -104,6 +108,36 @@ fn each_difference_is_reported_at_its_expression() {
         ("[q EXCEPT ![1] = 1]", "outside its domain"),
     ] {
         Model::with_step(&format!("x := {expression}")).expect_warning("", expression, message);
+    }
+}
+
+#[test]
+fn a_filter_that_only_tlc_builds_is_reported() {
+    let filter = r"{i \in 1..2 : <<x>>[i] = 0}";
+    Model::with_step(&format!(r"assert 1 \in {filter}")).expect_warning("", filter, "builds this whole set");
+}
+
+#[test]
+fn a_property_over_an_empty_set_is_reported() {
+    let model = Model::new("", "variables x = 0; { a: skip }", r"\A k \in {} : <>(x = k)", UNTYPED);
+    model.write("M.cfg", &format!("SPECIFICATION Spec PROPERTY Inv CONSTANTS {UNTYPED}"));
+
+    for route in ["", "--as-tla"] {
+        let found = model.warnings(route);
+        assert!(matches!(&found[..], [(_, text)] if text.contains("tautology")), "{route}: {found:?}");
+    }
+}
+
+#[test]
+fn an_operand_without_a_value_is_an_error_on_both_routes() {
+    for expression in [r"x \in {0} \cup q[1]", r"{} \subseteq {i \in q[1] : TRUE}", "PrintT(q[1])"] {
+        let in_step = Model::with_step(&format!("assert {expression}"));
+        let in_invariant = Model::new("", "variables x = 0, q = <<>>; { a: skip }", expression, UNTYPED);
+
+        for (model, route) in [(&in_step, ""), (&in_invariant, ""), (&in_invariant, "--as-tla")] {
+            let error = model.report(route)["error"].to_string();
+            assert!(error.contains("not in the domain"), "{expression} {route}: {error}");
+        }
     }
 }
 
@@ -139,7 +173,7 @@ fn expressions_on_which_tlc_agrees_give_no_warning() {
         r#"V \cup {1, 2}"#,
         r#"{<<"put", 1>>, <<"get", "key">>}"#,
         r#"{[a |-> 1], [b |-> "x"]}"#,
-        r#"x \in {0, 1} \cup {"a"}"#,
+        r#""a" \in Nat \cup {"a"}"#,
         r#"Len("ascii")"#,
         "2147483646 + 1",
         r"q = <<>> \/ Head(q) = 1",

@@ -23,21 +23,25 @@ impl Project {
         self.0.path().join(name)
     }
 
-    /// Runs `mpcal-build`, asserts that it exits with `code` and that its output contains `part`, and returns the whole
-    /// output.
-    #[track_caller]
-    pub(crate) fn expect(&self, arguments: &str, code: i32, part: &str) -> String {
+    /// Runs `mpcal-build`, and returns its exit code and its whole output.
+    pub(crate) fn run(&self, arguments: &str) -> (Option<i32>, String) {
         let output = Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
             .args(arguments.split(' '))
             .current_dir(self.0.path())
             .stdin(File::open(self.path("stdin")).map_or(Stdio::null(), Stdio::from))
             .output()
             .unwrap();
-        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    }
+
+    /// Runs `mpcal-build`, asserts that it exits with `code` and that its output contains `part`, and returns the whole
+    /// output.
+    #[track_caller]
+    pub(crate) fn expect(&self, arguments: &str, code: i32, part: &str) -> String {
+        let (found, text) = self.run(arguments);
         assert!(
-            output.status.code() == Some(code) && text.contains(part),
-            "`{arguments}`: expected exit code {code} and {part:?}, found {}:\n{text}",
-            output.status
+            found == Some(code) && text.contains(part),
+            "`{arguments}`: expected exit code {code} and {part:?}, found {found:?}:\n{text}"
         );
         text
     }

@@ -571,22 +571,22 @@ fn the_shortcut_agrees_on_updates_of_one_entry() {
 #[test]
 fn the_shortcut_evaluates_every_operand() {
     let forms = [
-        r"1 \in {1} \cup SET",
-        r"2 \in {1} \cap SET",
-        r"2 \in {1} \ SET",
-        r"1 \in {1} \cup {xx \in {2} : SET = {}}",
-        r"{} \subseteq SET",
-        r"{} \subseteq {xx \in SET : TRUE}",
-        r"{} \in SUBSET SET",
-        r"<<>> \in Seq(SET)",
-        r"<<>> \in [{} -> SET]",
-        r"[a |-> 2, b |-> 1] \in [a : {1}, b : SET]",
-        r"\E xx, yy \in 1..2 : xx < yy \/ (xx > yy /\ SET = {})",
-        r"Assert(TRUE, SET)",
+        r"1 \in {1} \cup OPERAND",
+        r"2 \in {1} \cap OPERAND",
+        r"2 \in {1} \ OPERAND",
+        r"1 \in {1} \cup {xx \in {2} : OPERAND = {}}",
+        r"{} \subseteq OPERAND",
+        r"{} \subseteq {xx \in OPERAND : TRUE}",
+        r"{} \in SUBSET OPERAND",
+        r"<<>> \in Seq(OPERAND)",
+        r"<<>> \in [{} -> OPERAND]",
+        r"[a |-> 2, b |-> 1] \in [a : {1}, b : OPERAND]",
+        r"\E xx, yy \in 1..2 : xx < yy \/ (xx > yy /\ OPERAND = {})",
+        r"Assert(TRUE, OPERAND)",
     ];
     let sets = ["{}", "{result}", "<<{1}>>[result]"];
 
-    let texts: Vec<_> = forms.iter().flat_map(|form| sets.map(|set| form.replace("SET", set))).collect();
+    let texts: Vec<_> = forms.iter().flat_map(|form| sets.map(|set| form.replace("OPERAND", set))).collect();
     assert_shortcut_agrees(&texts);
 }
 
