@@ -17,6 +17,7 @@ import tlc2.util.FP64;
 import tlc2.util.NoopStateWriter;
 import util.SimpleFilenameToStream;
 import util.ToolIO;
+import util.UniqueString;
 
 /**
  * Runs TLC on many specifications in one JVM.
@@ -52,6 +53,9 @@ public class Batch {
         String states = Files.createDirectories(directory.resolve("states")).toString();
         ToolIO.setUserDir(directory.toString());
         TLCGlobals.mainChecker = null;
+
+        // A name remembers the index of its variable or definition in the previous specification.
+        UniqueString.internTbl.toMap().values().forEach(name -> name.setLoc(-1));
 
         try {
             FastTool tool = new FastTool("M", "M", new SimpleFilenameToStream());

@@ -10,7 +10,7 @@ use anyhow::{ensure, Result};
 use clap::ValueEnum;
 
 pub(crate) use self::deployments::Deployments;
-use self::specs::{Specs, JAR_VARIABLE};
+use self::specs::{Route, Specs, JAR_VARIABLE};
 use crate::repository::{cargo, run};
 use crate::tools;
 
@@ -51,9 +51,12 @@ pub(crate) struct Fuzz {
     /// The time limit for all kinds together
     #[arg(long, default_value_t = 10)]
     minutes: u64,
-    /// Test this `mpcal-build` with `specs`, instead of a new build
+    /// Test this `mpcal-build` with `specs`, instead of a new release build
     #[arg(long, value_name = "PATH")]
     checker: Option<PathBuf>,
+    /// The kinds of search that `specs` compares [default: all]
+    #[arg(long, value_enum, value_delimiter = ',')]
+    routes: Vec<Route>,
     /// Check that `deployments` finds each mutant whose name or file contains one of these strings, within `--count`
     /// models (200 by default)
     #[arg(long, value_name = "NAME-PART", num_args = 0.., default_missing_value = "deployment:")]
@@ -98,7 +101,8 @@ impl Fuzz {
             let result = if *kind == Kind::Deployments {
                 Deployments { seed, model_count: count, seconds }.run()
             } else if *kind == Kind::Specs {
-                Specs { seed, count, seconds, checker: self.checker.clone() }.run()
+                let routes = if self.routes.is_empty() { Route::value_variants() } else { &self.routes };
+                Specs { seed, count, seconds, checker: self.checker.clone(), routes: routes.to_vec() }.run()
             } else {
                 let value = kind.to_possible_value().expect("no kind is hidden");
                 let fuzz = "run --quiet --locked --package mpcal-tests --bin fuzz --";

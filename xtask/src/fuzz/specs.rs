@@ -18,9 +18,10 @@ use anyhow::{ensure, Context, Result};
 
 use self::generate::Case;
 use self::outcome::Outcome;
-use self::routes::{Route, RouteResult};
+pub(super) use self::routes::Route;
+use self::routes::RouteResult;
 use self::tlc::Tlc;
-use crate::repository::{built, cargo, run, target_directory};
+use crate::repository::{cargo, run, target_directory};
 
 /// The variable that names the jar of a recent TLC.
 pub(super) const JAR_VARIABLE: &str = "RECENT_TLA2TOOLS_JAR";
@@ -32,11 +33,13 @@ pub(super) struct Specs {
     pub(super) seconds: u64,
     /// The `mpcal-build` to test, or `None` to build one.
     pub(super) checker: Option<PathBuf>,
+    pub(super) routes: Vec<Route>,
 }
 
 /// The two checkers, and the number of specifications with each property so far.
 struct Campaign {
     checker: PathBuf,
+    routes: Vec<Route>,
     tlc: Tlc,
     tally: BTreeMap<String, u64>,
 }
@@ -49,15 +52,15 @@ impl Specs {
         let checker = match &self.checker {
             Some(checker) => std::path::absolute(checker)?,
             None => {
-                run(&mut cargo("build --quiet --locked --package mpcal-build"))?;
-                built("mpcal-build".as_ref())
+                run(&mut cargo("build --quiet --locked --release --package mpcal-build"))?;
+                target_directory().join("release/mpcal-build")
             }
         };
 
         let start = Instant::now();
         let scratch = target_directory().join(format!("fuzz/specs-{}", self.seed));
         let tlc = Tlc::new(std::path::absolute(jar)?, scratch.join("java"));
-        let mut campaign = Campaign { checker, tlc, tally: BTreeMap::new() };
+        let mut campaign = Campaign { checker, routes: self.routes.clone(), tlc, tally: BTreeMap::new() };
         let mut difference_count = 0;
 
         let seeds = self.seed..self.seed.saturating_add(self.count);
@@ -91,7 +94,7 @@ impl Campaign {
     /// Checks `case` in `directory`, and describes the differences from TLC that have no warning.
     fn compare(&mut self, case: &Case, directory: &Path) -> Result<Option<String>> {
         self.write(case, directory)?;
-        let routes = Route::ALL.into_iter().filter(|route| route.applies_to(case));
+        let routes = self.routes.iter().filter(|route| route.applies_to(case));
         let results: Vec<_> = routes.map(|route| route.run(&self.checker, directory)).collect::<Result<_>>()?;
 
         let mut expected = self.tlc.check(directory)?;
@@ -99,6 +102,7 @@ impl Campaign {
         if results.iter().any(|result| is_silent(result, expected)) {
             // Only TLC's own command can confirm a difference, since a shared JVM retains state.
             expected = self.tlc.check_alone(directory)?;
+            self.count("checked again on a new JVM");
         }
         ensure!(expected != Outcome::Inconclusive, "TLC has no verdict: see tlc.txt");
 

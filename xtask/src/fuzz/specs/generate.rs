@@ -72,7 +72,7 @@ impl Case {
     }
 
     fn add_behaviour(&mut self, random: &mut Rng) {
-        let is_wide = random.u8(..40) == 0;
+        let is_wide = random.u8(..200) == 0;
         self.features.extend(is_wide.then_some("a wide frontier"));
         self.features.extend(self.is_mpcal.then_some("an MPCal block"));
 

@@ -10,8 +10,8 @@ use serde_json::Value;
 use super::generate::Case;
 use super::outcome::Outcome;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Route {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Route {
     OneThread,
     Threads,
     Processes,
@@ -31,16 +31,6 @@ pub(super) struct RouteResult {
 }
 
 impl Route {
-    pub(super) const ALL: [Self; 7] = [
-        Self::OneThread,
-        Self::Threads,
-        Self::Processes,
-        Self::DepthFirst,
-        Self::Spilling,
-        Self::Resuming,
-        Self::Translation,
-    ];
-
     pub(super) fn applies_to(self, case: &Case) -> bool {
         self != Self::Translation || case.is_mpcal
     }
@@ -67,7 +57,11 @@ impl Route {
 
     fn verify(self, checker: &Path, directory: &Path, flags: &str) -> Result<RouteResult> {
         let arguments = format!("verify --message-format json --max-time 120 {flags} M.tla");
-        let output = Command::new(checker).args(arguments.split(' ')).current_dir(directory).output()?;
+        let mut command = Command::new(checker);
+        // Clearing huge pages is a large part of so short a run.
+        command.env("MIMALLOC_ALLOW_THP", "0");
+
+        let output = command.args(arguments.split(' ')).current_dir(directory).output()?;
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         fs::write(directory.join(format!("{self:?}.txt")), [output.stdout, output.stderr].concat())?;
 
