@@ -27,6 +27,7 @@ fn a_refusal_names_the_cause() {
     assume(CSV, b"a,1\r\xe9,2", 1, "line 2 is not valid UTF-8");
     assume(CSV, b"a\0,\x001\0", 1, "UTF-16");
     assume(CSV, "a,1\n\nb,2", 1, "data:2: the line is blank");
+    assume(r#"JsonDeserialize("data") = 1"#, "[1,\rNaN]", 1, "data:2:1: expected value, at `NaN]`");
     assume(CSV, "a;1", 1, "fewer than 2 cells");
     assume(CSV, "\"a,b\",1", 1, "is not closed");
     assume(r#"JsonDeserialize("data") = 1"#, b"\xff\xfe1\0", 1, "UTF-16");

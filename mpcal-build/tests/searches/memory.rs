@@ -2,7 +2,7 @@
 
 use super::{counter, expect_script, specification};
 
-const LIMITS: [&str; 2] = ["ulimit -c 0; ulimit -v 700000", "ulimit -c 0; ulimit -d 500000"];
+const LIMITS: [&str; 2] = ["ulimit -c 0; ulimit -v 700000", "ulimit -c 0; ulimit -d 400000"];
 
 #[test]
 fn growing_values_end_in_a_checkpoint_that_resumes() {

@@ -101,8 +101,25 @@ fn decode(m: &mut Machine, path: ValueId, text: &str, skipped_lines: usize) -> E
     Decoder(m).deserialize(&mut parser).and_then(|value| parser.end().map(|()| value)).map_err(|error| {
         let (message, line, column) = (error.to_string(), error.line() + skipped_lines, error.column());
         let cause = message.rsplit_once(" at line ").map_or(&*message, |(cause, _)| cause);
-        m.fail(format!("cannot read the JSON at {}:{line}:{column}: {cause}", unquoted(m, path)))
+        m.fail(format!(
+            "cannot read the JSON at {}:{line}:{column}: {cause}{}",
+            unquoted(m, path),
+            context(text, &error)
+        ))
     })
+}
+
+/// Returns the end of the message for `error`, which shows the offending part of `text`.
+fn context(text: &str, error: &serde_json::Error) -> String {
+    const SHOWN_CHARACTERS: usize = 20;
+
+    if text.trim().is_empty() {
+        return "; the file is empty".to_owned();
+    }
+
+    let line = text.lines().nth(error.line().saturating_sub(1)).filter(|_| error.is_syntax());
+    let rest = line.and_then(|line| line.get(error.column().saturating_sub(1)..));
+    rest.map(|rest| format!(", at `{rest:.SHOWN_CHARACTERS$}`")).unwrap_or_default()
 }
 
 /// A visitor that interns names in the order of the document, which is the order that TLC gives them.

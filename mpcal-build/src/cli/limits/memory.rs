@@ -41,8 +41,7 @@ pub(in crate::cli) fn guard(report: impl FnOnce(&str) -> i32 + Send + 'static) {
     let _ = std::thread::Builder::new().spawn(move || {
         while let Some(free) = available_memory() {
             if free < threshold {
-                let counts = *COUNTS.lock().unwrap_or_else(PoisonError::into_inner);
-                std::process::exit(report(&message(counts)));
+                std::process::exit(report(&latest_message()));
             }
             std::thread::sleep(Duration::from_micros(free / BYTES_PER_MICROSECOND));
         }
@@ -56,6 +55,22 @@ pub(in crate::cli) fn record(progress: &Progress) {
 
     #[cfg(target_os = "linux")]
     super::supervisor::publish(counts);
+}
+
+/// Returns the message of [`guard`] if a child process that has ended with `status` has run out of memory.
+#[cfg(feature = "distributed")]
+pub(in crate::cli) fn explain_exit(status: std::process::ExitStatus) -> Option<String> {
+    #[cfg(target_os = "linux")]
+    if super::supervisor::is_needed() && super::supervisor::is_abort(status) {
+        return Some(latest_message());
+    }
+
+    let _ = status;
+    None
+}
+
+fn latest_message() -> String {
+    message(*COUNTS.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 fn message([generated, distinct, depth]: Counts) -> String {

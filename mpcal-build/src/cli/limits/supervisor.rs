@@ -8,7 +8,7 @@ use std::fs::File;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::process::{self, Command};
+use std::process::{self, Command, ExitStatus};
 use std::sync::atomic::Ordering;
 
 use nix::sys::prctl::set_pdeathsig;
@@ -46,15 +46,18 @@ pub(super) fn supervise() -> Option<Counts> {
     forward_interrupts(Pid::from_raw(child.id() as i32));
     let Ok(status) = child.wait() else { process::exit(Exit::Usage as i32) };
 
-    match status.signal() {
-        Some(signal) if signal == Signal::SIGABRT as i32 => {
-            // The file is empty if the child had no counts yet.
-            let mut words = [[0; 8]; 3];
-            let _ = file.read_exact_at(words.as_flattened_mut(), 0);
-            Some(words.map(u64::from_le_bytes))
-        }
-        signal => process::exit(status.code().unwrap_or(128 + signal.unwrap_or(0))),
+    if !is_abort(status) {
+        process::exit(status.code().unwrap_or(128 + status.signal().unwrap_or(0)));
     }
+
+    // The file is empty if the child had no counts yet.
+    let mut words = [[0; 8]; 3];
+    let _ = file.read_exact_at(words.as_flattened_mut(), 0);
+    Some(words.map(u64::from_le_bytes))
+}
+
+pub(super) fn is_abort(status: ExitStatus) -> bool {
+    status.signal() == Some(Signal::SIGABRT as i32)
 }
 
 /// Passes the first interrupt to `child`, and exits at the second.

@@ -6,7 +6,7 @@
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
@@ -15,7 +15,7 @@ use mpcal_check::Report;
 use serde_json::json;
 
 use super::parse_duration;
-use crate::cli::{report, Exit, MessageFormat};
+use crate::cli::{limits, report, Exit, MessageFormat};
 
 /// The variable that makes a command one of the processes that `--processes` has started. It holds the index of the
 /// process and all addresses, separated by spaces.
@@ -62,13 +62,21 @@ fn parse_timeout(text: &str) -> Result<Duration, String> {
 #[derive(Default)]
 struct Children(Vec<Child>);
 
-impl Drop for Children {
-    fn drop(&mut self) {
-        for child in &mut self.0 {
+impl Children {
+    /// Ends the processes that still run, and returns the exit status of each.
+    fn end(&mut self) -> Vec<ExitStatus> {
+        let end = |mut child: Child| {
             // A process that has already exited needs no signal.
             let _ = child.kill();
-            let _ = child.wait();
-        }
+            child.wait().ok()
+        };
+        self.0.drain(..).filter_map(end).collect()
+    }
+}
+
+impl Drop for Children {
+    fn drop(&mut self) {
+        self.end();
     }
 }
 
@@ -135,7 +143,8 @@ impl ClusterFlags {
             Err(error) => {
                 let help = "a search that has saved a `--checkpoint` continues from it with `--resume`";
                 let help = matches!(error, distributed::Error::Peer(_)).then_some(help);
-                Err(report::error(format, None, &error.to_string(), help))
+                let shortage = children.end().into_iter().find_map(limits::memory::explain_exit);
+                Err(report::error(format, None, &shortage.unwrap_or_else(|| error.to_string()), help))
             }
         }
     }

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use mpcal_compiler::with_stack;
 use mpcal_eval::spec::{NamedTerm, Spec, Term};
 use mpcal_eval::Evaluator;
+use mpcal_values::Value;
 
 use super::Specification;
 use crate::engine::excerpt::Excerpt;
@@ -59,7 +60,11 @@ impl Specification {
         let found = with_stack(|| {
             let mut evaluator = Evaluator::new(program.clone());
             evaluator.load(state.get(..program.width())?);
-            let values: Vec<_> = evaluator.displayed_variables().into_iter().map(|(_, value)| Some(value)).collect();
+
+            // A shortened value would give a wrong explanation.
+            let is_whole = |value: &Value| !matches!(value, Value::Model(name) if name.ends_with('…'));
+            let values = evaluator.displayed_variables().into_iter().map(|(_, value)| Some(value).filter(is_whole));
+            let values: Vec<_> = values.collect();
             mpcal_eval::explain(spec, &named(&spec.invariants, name), &named(&spec.properties, name), &values)
         });
         found.map(|found| Explanation::new(found, &self.context.sources))
