@@ -30,7 +30,7 @@ pub enum SetupError {
     Assumption(Error),
     /// A formula that the configuration names has an unsupported form, or a constant part of it has no value.
     Formula(Error),
-    /// A property quantifies over an empty set, so that there is nothing to check.
+    /// A property quantifies over an empty set or is trivially true, so that there is nothing to check.
     Tautology(Error),
 }
 
@@ -167,6 +167,15 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
     Ok(checks)
 }
 
+/// Returns a property that TLC refuses because no liveness formula is left once the constant parts are evaluated.
+fn tautology<'s>(spec: &'s Spec, checks: &Checks) -> Option<&'s NamedTerm> {
+    let (name, _) = checks.liveness.first().filter(|_| spec.dialect == Dialect::Tlc)?;
+    let is_trivial = checks.liveness.iter().all(|(_, formula)| formula.is_trivially(true));
+    let has_safety_part = checks.initial.iter().chain(&checks.invariants).chain(&checks.steps).any(|c| c.name == *name);
+
+    spec.properties.iter().find(|property| property.name == *name).filter(|_| is_trivial && !has_safety_part)
+}
+
 impl Program {
     /// Compiles `spec` and checks its assumptions.
     ///
@@ -195,7 +204,13 @@ impl Program {
                 return Err(SetupError::Tautology(Error::new(message, Some(location))));
             }
         }
-        Self::compile(compiler, spec).map_err(SetupError::Formula)
+
+        let program = Self::compile(compiler, spec).map_err(SetupError::Formula)?;
+        if let Some(NamedTerm { name, term }) = tautology(spec, program.checks()) {
+            let message = format!("the constants alone make the property {name} true, so there is nothing to check");
+            return Err(SetupError::Tautology(Error::new(message, Some(term.location))));
+        }
+        Ok(program)
     }
 
     fn compile<'s>(mut compiler: Compiler<'s>, spec: &'s Spec) -> Result<Self, Error> {

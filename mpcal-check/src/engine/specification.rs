@@ -97,7 +97,7 @@ pub enum SetupError {
     Unsupported(String),
     /// The initial predicate cannot be evaluated.
     Initial(String),
-    /// A property quantifies over an empty set, so that there is nothing to check.
+    /// A property quantifies over an empty set or is trivially true, so that there is nothing to check.
     Tautology(String),
     /// An evaluation was abandoned because of the time limit, an interrupt or the memory budget.
     Stopped(String),

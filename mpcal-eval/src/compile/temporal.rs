@@ -8,7 +8,7 @@ use super::scope::{Binding, Scope};
 use super::{Compiler, Scoped};
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Eval, Machine};
-use crate::spec::{Binder, Builtin, Dialect, Location, Term, TermKind};
+use crate::spec::{Binder, Builtin, Location, Term, TermKind};
 use crate::value::ValueId;
 
 /// A formula of linear temporal logic without the next-state operator.
@@ -40,8 +40,23 @@ impl Temporal {
         }
     }
 
+    /// Returns `true` if the constants outside the temporal operators give the formula this `value`.
+    pub(crate) fn is_trivially(&self, value: bool) -> bool {
+        match self {
+            Self::Predicate(_) | Self::Always(_) => false,
+            Self::Not(inner) => inner.is_trivially(!value),
+            Self::All(parts) if value => parts.iter().all(|part| part.is_trivially(true)),
+            Self::All(parts) => parts.iter().any(|part| part.is_trivially(false)),
+        }
+    }
+
+    /// Returns the disjunction of `parts`. A true constant replaces the others, which then need not have a value.
     fn any(parts: impl IntoIterator<Item = Self>) -> Self {
-        Self::All(parts.into_iter().map(Self::negated).collect()).negated()
+        let disjunction = Self::All(parts.into_iter().map(Self::negated).collect()).negated();
+        if disjunction.is_trivially(true) {
+            return Self::constant(true);
+        }
+        disjunction
     }
 
     fn always(self) -> Self {
@@ -302,11 +317,9 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    /// Returns the value of a constant part of a temporal formula. TLC does not simplify such parts, so its dialect has
-    /// no result.
+    /// Returns the value of a constant part of a temporal formula.
     fn constant_truth(&mut self, t: Scoped<'s>) -> Option<bool> {
-        let is_known = self.machine.store.dialect == Dialect::Rust && self.summary(t).is_constant();
-        is_known.then(|| self.evaluate(t, Code::truth).ok())?
+        self.summary(t).is_constant().then(|| self.evaluate(t, Code::truth).ok())?
     }
 
     /// Returns the value of a junction or an implication if a constant operand decides it. That operand may guard the

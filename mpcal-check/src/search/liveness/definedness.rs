@@ -23,10 +23,21 @@ fn add_unguarded(formula: &Formula, is_unguarded: bool, found: &mut Vec<usize>) 
         Formula::Not(inner) => add_unguarded(inner, is_unguarded, found),
         Formula::Always(inner) => add_unguarded(inner, true, found),
         Formula::All(parts) => {
+            let first_guard = parts.iter().position(can_guard).unwrap_or(parts.len());
             for (at, part) in parts.iter().enumerate() {
-                add_unguarded(part, is_unguarded && at == 0, found);
+                add_unguarded(part, is_unguarded && at <= first_guard, found);
             }
         }
+    }
+}
+
+/// Returns `true` if `formula` has a predicate outside its temporal operators, so that one state may decide it.
+fn can_guard(formula: &Formula) -> bool {
+    match formula {
+        Formula::Holds(_) => true,
+        Formula::Not(inner) => can_guard(inner),
+        Formula::Always(_) => false,
+        Formula::All(parts) => parts.iter().any(can_guard),
     }
 }
 
