@@ -389,6 +389,7 @@ impl Run<'_> {
     fn write_exploration(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
         let path = exploration::path(self.flags);
         if let Some(text) = self.flags.generates_exploration().then(|| exploration::module(outcome, &path)).flatten() {
+            let text = text.map_err(|cause| self.fail_to_write(&path, cause))?;
             self.write(&path, text.as_bytes())?;
             self.out.info(Code::ExplorationWritten, &format!("Trace exploration spec path: {}", path.display()));
         }

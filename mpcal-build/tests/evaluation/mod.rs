@@ -69,6 +69,26 @@ fn a_property_over_an_empty_set_is_refused() {
 }
 
 #[test]
+fn a_shortened_value_is_never_exported() {
+    let body = r#"VARIABLES x, n
+Init == x = 0 /\ n = 0
+Next == x' = [k \in 1..100 |-> x] /\ n' = n + 1
+Inv == n < 3
+Post == JsonSerialize("out.tla", CounterExample)"#;
+    let project = project("TLCExt, Json", body, "INIT Init NEXT Next INVARIANT Inv POSTCONDITION Post");
+
+    for (command, code) in [
+        ("as-tlc -dumpTrace json out.tla M", 12),
+        ("as-tlc -dumpTrace tlc out.tla M", 12),
+        ("as-tlc -teSpecOutDir out.tla M", 12),
+        ("verify --itf out.tla M.tla", 2),
+    ] {
+        project.expect(command, code, "out.tla: the value of x is too large to export");
+        assert!(!project.path("out.tla").exists(), "{command}");
+    }
+}
+
+#[test]
 #[cfg(feature = "distributed")]
 fn every_route_writes_each_row_once() {
     // Depth-first search reaches state 2 twice, the second time by a shorter path.

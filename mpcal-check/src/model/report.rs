@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpcal_values::Value;
+
 use crate::model::changes::write_component;
 use crate::model::system::{Action, Component, ComponentValue, Failure, StateVector, Worker};
 
@@ -220,6 +222,20 @@ fn write_states(f: &mut fmt::Formatter<'_>, states: &[State]) -> fmt::Result {
 }
 
 impl State {
+    /// Fails if a value of `states` has been shortened for display, so that a program would take an excerpt for the value.
+    #[doc(hidden)]
+    pub fn check_exportable(states: &[Self]) -> Result<(), String> {
+        let is_shortened = |variable: &&Component| match &variable.value {
+            ComponentValue::Value(Value::Model(text)) => text.as_str().ends_with('…'),
+            ComponentValue::Value(_) | ComponentValue::Process(..) => false,
+        };
+
+        match states.iter().flat_map(|state| &state.components).find(is_shortened) {
+            Some(variable) => Err(format!("the value of {} is too large to export", variable.name)),
+            None => Ok(()),
+        }
+    }
+
     /// Decodes `state` for display. `from` is the predecessor and the action that led to `state`, or `None` for an
     /// initial state.
     pub(crate) fn of(worker: &impl Worker, from: Option<(&StateVector, Action)>, state: &StateVector) -> Self {

@@ -136,7 +136,7 @@ fn model_value(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 fn counterexample(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
     let found = m.run.counterexample.lock().clone();
-    Ok(match found {
+    Ok(match found.transpose().map_err(|cause| m.fail(cause))? {
         Some(found) => m.store.intern_value(&found),
         None => record(m, &[("state", m.store.empty_set), ("action", m.store.empty_set)]),
     })

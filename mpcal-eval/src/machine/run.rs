@@ -82,7 +82,7 @@ pub(crate) struct Run {
     /// The model values of the configuration, followed by those that the specification has created.
     pub(crate) model_values: Mutex<Vec<Arc<str>>>,
     pub(crate) history: Mutex<Option<Weak<dyn History>>>,
-    pub(crate) counterexample: Mutex<Option<Value>>,
+    pub(crate) counterexample: Mutex<Option<Result<Value, String>>>,
     /// The source ranges of the bundled modules.
     libraries: Vec<Location>,
 }

@@ -15,8 +15,8 @@ impl Program {
         *self.prototype.run.history.lock() = Some(history);
     }
 
-    /// Sets the value of `CounterExample`.
-    pub fn set_counterexample(&self, counterexample: Option<Value>) {
+    /// Sets the value of `CounterExample`, or the reason why it has none.
+    pub fn set_counterexample(&self, counterexample: Option<Result<Value, String>>) {
         *self.prototype.run.counterexample.lock() = counterexample;
     }
 

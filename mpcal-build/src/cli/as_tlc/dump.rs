@@ -98,7 +98,7 @@ pub(super) fn trace(system: &Specification, verdict: &Verdict, format: TraceForm
     let counterexample = system.counterexample(verdict)?;
     let names = verdict.states().first()?.components.iter().map(|variable| &*variable.name);
 
-    Some(match format {
+    Some(counterexample.and_then(|counterexample| match format {
         TraceFormat::Json => {
             let names: Vec<_> = names.collect();
             Ok(json!({ "counterexample": to_json(&counterexample), "vars": names }).to_string().into_bytes())
@@ -107,7 +107,7 @@ pub(super) fn trace(system: &Specification, verdict: &Verdict, format: TraceForm
             let names = Value::Set(names.map(|name| Value::Str(name.into())).collect());
             system.serialize(&Value::record([("counterexample", counterexample), ("vars", names)]))
         }
-    })
+    }))
 }
 
 /// Encodes a value as TLC's module `Json` does: sets become arrays, and functions become objects.

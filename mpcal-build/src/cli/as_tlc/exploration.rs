@@ -31,10 +31,14 @@ pub(super) fn path(flags: &Flags) -> PathBuf {
 }
 
 /// Returns the text of the file at `path`, or `None` if there is no counterexample.
-pub(super) fn module(outcome: &Outcome<'_>, path: &Path) -> Option<String> {
+pub(super) fn module(outcome: &Outcome<'_>, path: &Path) -> Option<Result<String, String>> {
     let Outcome { system, compilation, report, flags, .. } = *outcome;
     let without_alias = system.without_alias(report);
     let states = without_alias.as_deref().unwrap_or(report.verdict.states());
+    if let Err(cause) = State::check_exportable(states) {
+        return Some(Err(cause));
+    }
+
     let variables: Vec<_> = states.first()?.components.iter().map(|variable| &*variable.name).collect();
     let (len, back_to) = match report.verdict {
         Verdict::Unmet(_, _, Some(back_to)) => (states.len() - 1, back_to + 1),
@@ -59,7 +63,7 @@ pub(super) fn module(outcome: &Outcome<'_>, path: &Path) -> Option<String> {
     let original = module_name(&flags.module);
     let constants = compilation.configuration()?.constants();
     let variables = variables.join(", ");
-    Some(format!(
+    Some(Ok(format!(
         r"---- MODULE {name} ----
 \* A counterexample of {original}. To replay it, check this file with `-config {name}.tla`.
 EXTENDS {original}, Integers, TLC
@@ -91,7 +95,7 @@ _spec == _init /\ [][_next]_<<_position, {variables}>> /\ WF_<<_position>>(_next
 ALIAS _expression
 ====
 "
-    ))
+    )))
 }
 
 fn lines<T>(items: impl IntoIterator<Item = T>, line: impl Fn(T) -> String) -> String {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mpcal_check::{Report, SearchOptions, Verdict};
+use mpcal_check::{Report, SearchOptions, State, Verdict};
 use mpcal_compiler::diagnostic::Severity;
 use mpcal_compiler::Sources;
 use mpcal_view::{Document, Origin};
@@ -74,6 +74,7 @@ fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: M
         crate::destinations::write(file, text).map_err(|error| fail(file, error.to_string()))
     };
     if let Some(file) = &flags.itf {
+        State::check_exportable(findings.report.verdict.states()).map_err(|cause| fail(file, cause))?;
         let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
         trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
     }

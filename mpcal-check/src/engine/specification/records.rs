@@ -92,10 +92,15 @@ impl ActionRecords {
 #[doc(hidden)]
 impl Specification {
     /// Returns the value of `CounterExample` for a verdict of the latest search, or `None` if it has no states.
+    /// The result is an error if a value is too large to export.
     #[must_use]
-    pub fn counterexample(&self, verdict: &Verdict) -> Option<Value> {
+    pub fn counterexample(&self, verdict: &Verdict) -> Option<Result<Value, String>> {
         let states = verdict.states();
         let last = states.len().checked_sub(1)?;
+        if let Err(cause) = State::check_exportable(states) {
+            return Some(Err(cause));
+        }
+
         let mut nodes: Vec<_> =
             (1..).zip(states).map(|(n, state)| tuple([Value::Int(n), state_record(state)])).collect();
         let mut actions = self.actions(states)?;
@@ -112,7 +117,7 @@ impl Specification {
 
         let edge = |(ends, action): (&[Value], &Value)| tuple([ends[0].clone(), action.clone(), ends[1].clone()]);
         let edges = nodes.windows(2).zip(&actions[1..]).map(edge).collect();
-        Some(record([("action", Value::Set(edges)), ("state", Value::Set(nodes.into_iter().collect()))]))
+        Some(Ok(record([("action", Value::Set(edges)), ("state", Value::Set(nodes.into_iter().collect()))])))
     }
 
     /// Returns `value` in TLC's binary format, compressed.
