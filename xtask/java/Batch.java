@@ -13,6 +13,7 @@ import tlc2.tool.ModelChecker;
 import tlc2.tool.fp.FPSet;
 import tlc2.tool.fp.MemFPSet;
 import tlc2.tool.impl.FastTool;
+import tlc2.tool.liveness.LiveWorker;
 import tlc2.util.FP64;
 import tlc2.util.NoopStateWriter;
 import util.SimpleFilenameToStream;
@@ -56,6 +57,11 @@ public class Batch {
 
         // A name remembers the index of its variable or definition in the previous specification.
         UniqueString.internTbl.toMap().values().forEach(name -> name.setLoc(-1));
+
+        // After a liveness violation, every later liveness check would report one too.
+        var finder = LiveWorker.class.getDeclaredField("errFoundByThread");
+        finder.setAccessible(true);
+        finder.setInt(null, -1);
 
         try {
             FastTool tool = new FastTool("M", "M", new SimpleFilenameToStream());
