@@ -41,7 +41,6 @@ pub use local::timer::Timer;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
-pub(crate) use net::mailbox::DrainGoal;
 #[cfg(feature = "tls")]
 pub use net::mailbox::Tls;
 pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
@@ -53,4 +52,8 @@ pub(crate) use net::signed::Signers;
 #[cfg(feature = "signatures")]
 pub use net::signed::{Certificates, Signed, SigningKey, Statement, VerifyingKey};
 pub(crate) use net::wire5;
+pub(crate) use net::{
+    failure_detector::{WatchId, Watcher},
+    mailbox::DrainGoal,
+};
 pub use replicated::{Replicated, ReplicatedConfig, ReplicatedSet};

@@ -81,6 +81,11 @@ fn a_crashed_node_is_suspected_for_a_while() {
 }
 
 #[test]
+fn a_restarted_detector_suspects_a_node_that_has_exited() {
+    broken_by("{2}", RESOURCES, "PROPERTY StaysTrusted");
+}
+
+#[test]
 fn a_held_answer_is_lost() {
     survives_a_crash(STUCK, "INVARIANT DropsAnswer");
 }

@@ -54,6 +54,7 @@ Forgets == pc[2] = "ask" => 2 \notin DOMAIN service[1]
 KeepsLease == pc[1] = "finish" => 1 \in DOMAIN leases
 NoNewPromise == \A holder \in DOMAIN leases : leases[holder] = {}
 NeverDown == ~down[1]
-Trusted == <>[]~down[1]
+Trusted == <>[]~down[2]
+StaysTrusted == <>[]~down[1]
 Ends == <>(pc[1] = "Done")
 ====

@@ -91,7 +91,7 @@ impl NodeCore {
         drains
     }
 
-    /// Returns the futures that wait until every receiver of a queued message of any model has been connected.
+    /// Returns the futures that wait until the queued messages of all models are handed over.
     pub(super) fn connection_waits(&self) -> Vec<Boxed<()>> {
         let mut connection_waits: Vec<_> = self.resources.lock().connection_waits.iter().map(|wait| wait()).collect();
         connection_waits.extend(self.embedded().iter().flat_map(|core| core.connection_waits()));

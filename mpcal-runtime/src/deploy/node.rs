@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::ops::Deref;
 use std::path::Path;
 use std::str::FromStr;
+use std::sync::atomic::AtomicBool;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -58,8 +59,10 @@ pub(super) struct NodeResources {
     pub(super) processes: BTreeMap<usize, BTreeMap<&'static str, Box<dyn Any + Send>>>,
     /// The functions that wait until the messages of a link are delivered, or the calls of a service have ended.
     pub(super) drains: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
-    /// The functions that wait until each receiver of a link's queued messages has been connected.
+    /// The functions that wait until a link's queued messages are [handed over](DrainGoal::HandedOver).
     pub(super) connection_waits: Vec<Box<dyn Fn() -> Boxed<()> + Send>>,
+    /// `true` once all processes of the node have finished. Only the outermost model sets this.
+    pub(super) has_finished: Arc<AtomicBool>,
     /// The durable links of all models, each with its name. Only the outermost model has these.
     pub(super) durable_links: Vec<(String, Arc<dyn DurableLink>)>,
     /// The lines that name the durable messages which failed steps have read.
@@ -212,7 +215,7 @@ impl NodeCore {
         };
         let mut resources = self.resources.lock();
         resources.drains.push(wait(DrainGoal::Empty));
-        resources.connection_waits.push(wait(DrainGoal::Connected));
+        resources.connection_waits.push(wait(DrainGoal::HandedOver));
     }
 
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.

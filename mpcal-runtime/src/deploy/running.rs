@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::future::{pending, ready, Future};
 use std::ops::Deref;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
 use crate::host::{self, Boxed};
-use crate::resource::Monitor;
+use crate::resource::{Monitor, WatchId};
 use crate::value::Data;
 
 /// The time that a node's services get to pass on the last replies after the node has stopped.
@@ -106,25 +107,33 @@ impl Tasks {
         let core = self.core.clone();
 
         // A node's detector for a variable has one connection for each process that it watches.
-        let mut watchers = BTreeSet::new();
+        let mut watches = BTreeSet::new();
         for ((reader, variable), ids) in &core.plan.detectors {
             let Some(node) = core.placement[*reader] else { continue };
             let local = (0..core.plan.processes.len()).filter(|process| core.is_local(*process));
-            let watched = local.filter(|process| ids.contains(&core.plan.processes[*process].id));
-            watchers.extend(watched.map(|process| (node, variable, process)));
+            let watched = local.map(|process| &core.plan.processes[process].id).filter(|id| ids.contains(id));
+            watches.extend(watched.map(|id| WatchId::new(&core.cluster.nodes[node].name, variable, id)));
         }
 
-        let announced = self.monitor.finish(watchers.len(), core.cluster.settings.failure_detector.interval);
+        let announced = self.monitor.finish(watches, core.cluster.settings.failure_detector.interval);
         async move {
-            if !core.plan.detectors.is_empty() {
-                let announced = host::timeout(core.cluster.settings.peer_wait, announced);
-                select(pin!(core.stop.stopped()), pin!(announced)).await;
+            if core.plan.detectors.is_empty() || core.stop.is_stopped() {
+                return;
             }
+
+            core.resources.lock().has_finished.store(true, Ordering::Relaxed);
+            let limit = core.cluster.settings.peer_wait;
+            let consented = async {
+                if host::timeout(limit, announced).await.is_err() {
+                    tracing::warn!(?limit, "a failure detector is unreachable, and may take this exit for a crash");
+                }
+            };
+            select(pin!(core.stop.stopped()), pin!(consented)).await;
         }
     }
 
-    /// Waits until every receiver of a queued message has been connected, because it may not have started yet. It may
-    /// also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
+    /// Waits until the queued messages are handed over, because a receiver may be partitioned or not have started. It
+    /// may also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
     fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
         let core = self.core.clone();
         async move {

@@ -10,6 +10,7 @@ use crate::deploy::error::{Error, Result};
 use crate::deploy::node::NodeCore;
 use crate::deploy::plan::Plan;
 use crate::deploy::Task;
+use crate::resource::Watcher;
 use crate::standard::{self, CallConfig, CallTable, NoCrash, Service};
 use crate::txn::mapping::MappingMacro;
 use crate::value::{Data, Value};
@@ -94,7 +95,13 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             let detector = start.core.detector(&usage.storage_name(), indices::<I>(&usage.domain))?;
             let is_deployed = |id: &I| start.core.plan.processes.iter().any(|process| process.id == id.to_value());
             let (deployed, modelled) = indices::<I>(&usage.domain).partition(is_deployed);
-            detector.follow_model(deployed, modelled);
+
+            let watcher = Watcher {
+                node: start.core.spec().name.clone(),
+                variable: start.core.qualified(&usage.storage_name()),
+                has_finished: start.core.root().resources.lock().has_finished.clone(),
+            };
+            detector.follow_model(watcher, deployed, modelled);
             Ok(adapt(detector))
         };
         let survey = |usage: &Usage, plan: &mut Plan| {

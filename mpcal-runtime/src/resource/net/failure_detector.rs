@@ -16,21 +16,26 @@
 //! The detector assumes nothing about the network. Loss and delay cause temporary false suspicions, which the mapping
 //! macro allows.
 
+mod exit;
 #[cfg(feature = "swim")]
 mod swim;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures_util::future::{join, select};
 use parking_lot::Mutex;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, WriteHalf};
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 
+use self::exit::Consents;
+pub(crate) use self::exit::{WatchId, Watcher};
 #[cfg(feature = "swim")]
 pub use self::swim::SwimConfig;
 use super::peers::Peers;
@@ -39,7 +44,7 @@ use crate::host::{self, sleep, timeout, Address, Listener, Stream, Warnings};
 use crate::resource::local::shared::Shared;
 use crate::txn::mapping::MappingMacro;
 use crate::txn::section::Section;
-use crate::value::Data;
+use crate::value::{Data, Value};
 
 /// The time that a connection attempt gets for resolving a name, in addition to the detector's timeout.
 const RESOLVE_TIME: Duration = Duration::from_secs(3);
@@ -81,8 +86,7 @@ pub struct Monitor {
 #[derive(Default)]
 struct MonitorState {
     is_finished: AtomicBool,
-    /// The number of connections that detectors have opened so far.
-    connection_count: AtomicUsize,
+    consents: Consents,
 }
 
 impl Monitor {
@@ -96,12 +100,12 @@ impl Monitor {
         Self { task: host::spawn(serve(listener.into(), config, state.clone())), state }
     }
 
-    /// Tells detectors that the coming exit is not a crash, and waits until `watcher_count` of them have connected.
-    pub(crate) fn finish(&self, watcher_count: usize, interval: Duration) -> impl Future<Output = ()> + use<> {
+    /// Tells detectors that the coming exit is not a crash, and waits until all `watches` have consented.
+    pub(crate) fn finish(&self, watches: BTreeSet<WatchId>, interval: Duration) -> impl Future<Output = ()> + use<> {
         let state = self.state.clone();
         async move {
             state.is_finished.store(true, Ordering::Relaxed);
-            while state.connection_count.load(Ordering::Relaxed) < watcher_count {
+            while !state.consents.include(&watches) {
                 sleep(interval).await;
             }
 
@@ -124,11 +128,12 @@ async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<Mon
         let Ok(slot) = slots.clone().acquire_owned().await else { return };
         match listener.accept().await {
             Ok((stream, _)) => {
-                state.connection_count.fetch_add(1, Ordering::Relaxed);
                 let state = state.clone();
                 connections.spawn(host::task(async move {
                     let _slot = slot;
-                    send_heartbeats(stream, config, &state).await;
+                    let (reader, writer) = tokio::io::split(stream);
+                    let consents = state.consents.receive(reader, config.max_connections);
+                    select(pin!(consents), pin!(send_heartbeats(writer, config, &state))).await;
                 }));
             }
             Err(error) => {
@@ -141,7 +146,7 @@ async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<Mon
 }
 
 /// Sends heartbeats until a write fails or times out.
-async fn send_heartbeats(mut stream: Stream, config: FailureDetectorConfig, state: &MonitorState) {
+async fn send_heartbeats(mut stream: WriteHalf<Stream>, config: FailureDetectorConfig, state: &MonitorState) {
     let heartbeat = || if state.is_finished.load(Ordering::Relaxed) { FINISHED } else { ALIVE };
     while let Ok(Ok(())) = timeout(config.timeout, stream.write_all(&[heartbeat()])).await {
         sleep(config.interval).await;
@@ -189,6 +194,8 @@ struct Suspicions<K: Data> {
     by_index: Mutex<BTreeMap<K, Shared<bool>>>,
     /// The ids that exist only in the model. It is set if the detector [follows one](FailureDetector::follow_model).
     modelled: OnceLock<BTreeSet<K>>,
+    /// The identity of a detector that follows a model.
+    watcher: Arc<OnceLock<Watcher>>,
 }
 
 impl<K: Data> Suspicions<K> {
@@ -243,7 +250,8 @@ impl<K: Data> FailureDetector<K> {
         run: impl FnOnce(Arc<Suspicions<K>>) -> F,
     ) -> Self {
         let by_index = Mutex::new(peers.to_map().into_keys().map(|index| (index, Shared::new(false))).collect());
-        let suspected = Arc::new(Suspicions { peers: peers.clone(), by_index, modelled: OnceLock::new() });
+        let suspected =
+            Arc::new(Suspicions { peers: peers.clone(), by_index, modelled: OnceLock::new(), watcher: Arc::default() });
         let mut task = JoinSet::new();
         task.spawn(host::task(run(suspected.clone())));
         Self { suspected, _task: Arc::new(Mutex::new(task)) }
@@ -251,7 +259,8 @@ impl<K: Data> FailureDetector<K> {
 
     /// Makes the detector behave like the standard mapping macro, which suspects neither a process that has finished
     /// nor one of the `modelled` ids, which have no real process. A `deployed` process is suspected while no node runs it.
-    pub(crate) fn follow_model(&self, deployed: BTreeSet<K>, modelled: BTreeSet<K>) {
+    pub(crate) fn follow_model(&self, watcher: Watcher, deployed: BTreeSet<K>, modelled: BTreeSet<K>) {
+        self.suspected.watcher.get_or_init(|| watcher);
         self.suspected.modelled.get_or_init(|| modelled);
         for id in deployed {
             self.suspected.flag(&id);
@@ -284,9 +293,9 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
         for (index, address) in &book {
             watchers.entry(index.clone()).or_insert_with(|| {
                 let mut task = JoinSet::new();
-                let all = suspected.clone();
-                let follows_model = move || all.modelled.get().is_some();
-                task.spawn(host::task(watch_monitor(address.clone(), suspected.flag(index), config, follows_model)));
+                let flag = suspected.flag(index);
+                let watcher = suspected.watcher.clone();
+                task.spawn(host::task(watch_monitor(address.clone(), index.to_value(), flag, config, watcher)));
                 (address.clone(), task)
             });
         }
@@ -297,9 +306,10 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
 /// Keeps `suspected` up to date from the heartbeats of the monitor at `address`, reconnecting forever.
 async fn watch_monitor(
     address: Address,
+    watched: Value,
     suspected: Shared<bool>,
     config: FailureDetectorConfig,
-    follows_model: impl Fn() -> bool,
+    watcher: Arc<OnceLock<Watcher>>,
 ) {
     let set = |value: bool| {
         if suspected.load() != value {
@@ -326,12 +336,21 @@ async fn watch_monitor(
         loop {
             if let Ok(Ok((mut stream, _))) = timeout(connect_limit, address.connect_from(first_address)).await {
                 let mut buffer = [0; 64];
+                let mut sent_consent = None;
                 while let Ok(Ok(length @ 1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
                     has_finished = buffer[length - 1] == FINISHED;
                     has_answered.store(true, Ordering::Relaxed);
                     set(false);
+
+                    let Some(watcher) = watcher.get() else { continue };
+                    let consents = has_finished || watcher.has_finished();
+                    let is_news = sent_consent.replace(consents) != Some(consents);
+                    if is_news && watcher.send_consent(&mut stream, &watched, consents).await.is_err() {
+                        break;
+                    }
                 }
-                let is_excused = has_finished && follows_model();
+
+                let is_excused = has_finished && watcher.get().is_some();
                 if has_answered.load(Ordering::Relaxed) && !is_excused {
                     set(true);
                 }
@@ -340,7 +359,7 @@ async fn watch_monitor(
             sleep(retry).await;
         }
     };
-    futures_util::future::join(first_heartbeat, heartbeats).await;
+    join(first_heartbeat, heartbeats).await;
 }
 
 impl<K: Data> MappingMacro for FailureDetector<K> {

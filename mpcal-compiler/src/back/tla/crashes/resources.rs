@@ -181,6 +181,32 @@ impl<'a> CrashPrinter<'a> {
         self.assign(name, &entries.map(conditional(&[(is_affected.as_str(), value)], &entries.entry)));
     }
 
+    /// Withdraws the suspicion of the `restarted` processes. If their node has a detector, it has forgotten which nodes
+    /// have finished, and suspects those that have exited.
+    fn rejoin(&mut self, global: VariableId, restarted: &str) {
+        if !self.translator.has_pc {
+            return self.set_down(global, restarted, "FALSE");
+        }
+
+        let is_detector = |own: &ParameterStorage<'_>| {
+            own.global == Some(global) && own.backing == Backing::Standard(Standard::FailureDetector)
+        };
+        let watchers = self.on_node(self.instances.iter().filter(|own| own.storage.parameters.iter().any(is_detector)));
+        let [other, exited, layout] = ["other", "exited", "NodeLayout"].map(|wanted| self.name(wanted));
+        let may_exit = format!("{watchers} # {{}} /\\ \\A self \\in {other} : pc[self] = \"Done\"");
+        let finished = hang(&format!("{other} \\in {layout} :"), &may_exit);
+
+        let name = self.variable(global);
+        let entries = self.entries(&name, 1);
+        let id = &entries.indices[0];
+        let arms =
+            [(format!("{id} \\in {restarted}"), "FALSE".into()), (format!("{id} \\in UNION {exited}"), "TRUE".into())];
+        let update = TlaFormula::plain(hang(&format!("{name}' ="), &entries.map(conditional(&arms, &entries.entry))));
+
+        let choice = format!("\\E {exited} \\in SUBSET {{{finished}}} :");
+        self.updates.push((name, TlaFormula::Scoped(choice.into(), Box::new(update))));
+    }
+
     /// Defines the action in which failure detectors notice a restart, if there are any. Returns the step of any node.
     pub(super) fn define_rejoin(&mut self) -> Option<String> {
         let rejoining = self.variable(self.crashes.variables.rejoining?);
@@ -189,7 +215,7 @@ impl<'a> CrashPrinter<'a> {
 
         for &global in &self.translator.lowered.model.globals {
             if self.is_detected(global) {
-                self.set_down(global, &suspected, "FALSE");
+                self.rejoin(global, &suspected);
             }
         }
         self.assign(rejoining, &format!("{rejoining} \\ {node}"));

@@ -247,6 +247,9 @@ impl<'n> Connection<'n> {
         }
         if let Some(outgoing) = &self.outgoing {
             outgoing.peer.notify.register(cx);
+            if outgoing.peer.notify.take_reconnect_request() {
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
         }
         self.read(cx)?;
         if let Some(arrivals) = &mut self.arrivals {
@@ -461,6 +464,10 @@ impl SendHalf {
                 points.len()
             )));
         }
+
+        // This handshake answers any request that was made while there was no connection.
+        peer.notify.take_reconnect_request();
+
         let mut remote_positions = Vec::with_capacity(peer.outboxes.len());
         for (index, outbox) in &peer.outboxes {
             let remote_position = remote.mailboxes.iter().position(|mailbox| mailbox == index);

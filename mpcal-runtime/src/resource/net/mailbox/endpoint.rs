@@ -89,6 +89,10 @@ impl Endpoint {
             let before = peer.progress();
             if let Err(error) = self.connect_once(link, first_address, send_guard).await {
                 peer.connection_lost();
+                if error.kind() == io::ErrorKind::ConnectionRefused {
+                    peer.outboxes.iter().for_each(|(_, outbox)| outbox.record_refusal());
+                }
+
                 tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
                 self.warn(&error, &peer.address, true);
                 first_address = first_address.wrapping_add(1);

@@ -1,5 +1,6 @@
 //! Readiness notification for the task that serves a connection, or that waits to open one.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Context;
 
 use futures_util::task::AtomicWaker;
@@ -16,6 +17,7 @@ pub(super) struct MailboxNotify {
     ready: Mutex<ReadyList>,
     connection: AtomicWaker,
     waiters: Waiters,
+    wants_reconnect: AtomicBool,
 }
 
 struct ReadyList {
@@ -29,7 +31,12 @@ impl MailboxNotify {
     /// Creates a notifier for a list of mailboxes. `positions` is the length of that list.
     pub(super) fn new(positions: usize) -> Self {
         let ready = Mutex::new(ReadyList { positions: Vec::new(), is_listed: vec![false; positions] });
-        Self { ready, connection: AtomicWaker::new(), waiters: Waiters::default() }
+        Self {
+            ready,
+            connection: AtomicWaker::new(),
+            waiters: Waiters::default(),
+            wants_reconnect: AtomicBool::new(false),
+        }
     }
 
     /// Records that a mailbox has messages to send or to acknowledge, and wakes the waiting tasks. `position` is the
@@ -50,6 +57,17 @@ impl MailboxNotify {
     pub(super) fn wake(&self) {
         self.connection.wake();
         self.waiters.wake();
+    }
+
+    /// Asks the connection's task to close its connection, so that there is a new handshake.
+    pub(super) fn request_reconnect(&self) {
+        self.wants_reconnect.store(true, Ordering::SeqCst);
+        self.wake();
+    }
+
+    /// Returns `true` if [`request_reconnect`](Self::request_reconnect) was called since the last call.
+    pub(super) fn take_reconnect_request(&self) -> bool {
+        self.wants_reconnect.load(Ordering::SeqCst) && self.wants_reconnect.swap(false, Ordering::SeqCst)
     }
 
     /// Registers the connection's task to be woken when a mailbox has messages to send or to acknowledge. Replaces any

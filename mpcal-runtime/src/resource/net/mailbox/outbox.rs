@@ -3,14 +3,16 @@
 //! An [`Outbox`] numbers its messages and sends them within the receiver's sliding window. Unless delivery is relaxed,
 //! the outbox keeps each message for retransmission until it is acknowledged.
 
+mod draining;
 mod sending;
 
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+pub(crate) use self::draining::DrainGoal;
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
 use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
@@ -22,15 +24,6 @@ use crate::measure::{self, Gauge};
 use crate::resource::local::waiters::Waiters;
 use crate::txn::cell::{Cell, CellHeader};
 use crate::wal::{ChangeEmitter, Entry, FlushBarrier, LoggedResource, Wal};
-
-/// The state of an outbox that a stopping node waits for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DrainGoal {
-    /// The outbox is empty, or its receiver has been connected at least once.
-    Connected,
-    /// Every message has been acknowledged or, with relaxed delivery, sent.
-    Empty,
-}
 
 /// The queue of outgoing messages for one remote mailbox.
 pub(super) struct Outbox {
@@ -51,7 +44,11 @@ pub(super) struct Outbox {
     notify: Mutex<(Arc<MailboxNotify>, u32)>,
     /// `true` if a connection to the receiver has ever been established.
     has_connected: AtomicBool,
-    /// The tasks that wait for the outbox to become empty, or for its first connection.
+    /// The sequence number of the last message that the receiver had in its latest handshake.
+    arrived: AtomicU64,
+    /// `true` if the receiver has refused a connection since that handshake.
+    is_refused: AtomicBool,
+    /// The tasks that wait for a [`DrainGoal`].
     empty: Waiters,
     /// The gauge that reports the number of queued messages.
     length: Gauge,
@@ -140,6 +137,8 @@ impl Outbox {
             // `attach` replaces this notifier with that of the mailbox's node.
             notify: Mutex::new((Arc::new(MailboxNotify::new(1)), 0)),
             has_connected: AtomicBool::new(false),
+            arrived: AtomicU64::new(0),
+            is_refused: AtomicBool::new(false),
             empty: Waiters::default(),
             store,
         }
@@ -266,8 +265,7 @@ impl Outbox {
     pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize, max_message: usize) {
         let max_payload = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
         self.max_message.store(max_payload.max(max_message.min(self.limits.max_message)), Ordering::Relaxed);
-        self.has_connected.store(true, Ordering::SeqCst);
-        self.empty.wake();
+        self.record_connection(known.arrived);
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));
         let mut queue = self.queue.lock();
@@ -302,12 +300,6 @@ impl Outbox {
             let _guard = self.core.outside_change();
             self.core.changed();
         }
-    }
-
-    /// Waits until the outbox has reached `goal`.
-    pub(super) async fn reach(&self, goal: DrainGoal) {
-        let is_connected = || goal == DrainGoal::Connected && self.has_connected.load(Ordering::SeqCst);
-        self.empty.until(|| (self.is_empty() || is_connected()).then_some(())).await;
     }
 
     /// Makes this outbox the one at `position` in the list of the peer that `notify` belongs to.
