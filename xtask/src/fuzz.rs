@@ -14,7 +14,7 @@ use self::specs::{Route, Specs, JAR_VARIABLE};
 use crate::repository::{cargo, run};
 use crate::tools;
 
-const MODELS_PER_MUTANT: u64 = 200;
+const MODELS_PER_MUTANT: u64 = 550;
 
 /// A kind of random input.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -58,7 +58,7 @@ pub(crate) struct Fuzz {
     #[arg(long, value_enum, value_delimiter = ',')]
     routes: Vec<Route>,
     /// Check that `deployments` finds each mutant whose name or file contains one of these strings, within `--count`
-    /// models (200 by default)
+    /// models (550 by default)
     #[arg(long, value_name = "NAME-PART", num_args = 0.., default_missing_value = "deployment:")]
     #[arg(conflicts_with = "minutes")]
     mutants: Option<Vec<String>>,

@@ -53,6 +53,8 @@ struct Mutant {
     becomes: String,
     /// The `cargo test` arguments that select the test that must detect the bug.
     found_by: String,
+    /// The texts that a generated model needs to expose the bug, if the deployment fuzzer can detect it.
+    fuzzed_with: Option<Vec<String>>,
     /// The number of seeds for a simulation test, if detecting the bug takes more than the default.
     seeds: Option<u32>,
     /// The reason why no test can detect the bug, if the mutant is expected to survive.
@@ -87,15 +89,22 @@ impl Mutants {
     }
 }
 
-/// Tests the mutants whose name or file contains one of `parts` with `test`, instead of with their own tests.
-pub(crate) fn run_with(parts: &[String], test: impl Fn() -> Result<MutantOutcome>) -> Result<()> {
-    let mutants = Mutants { parts: parts.to_vec() }.selected()?;
+/// Tests the mutants whose name or file contains one of `parts` with the fuzzer `test`, which takes the selections of
+/// their models.
+pub(crate) fn run_with(parts: &[String], test: impl Fn(&[String]) -> Result<MutantOutcome>) -> Result<()> {
+    let mut mutants = Mutants { parts: parts.to_vec() }.selected()?;
+    mutants.retain(|mutant| mutant.fuzzed_with.is_some());
+    ensure!(!mutants.is_empty(), "none of these mutants has `fuzzed-with` in {LIST}");
+
     copy_sources()?;
     mutants.iter().try_for_each(|mutant| mutant.mutated().map(drop))?;
 
+    let selection = |mutant: &Mutant| mutant.fuzzed_with.as_deref().unwrap_or_default().join("\n");
+    let selections: Vec<_> = mutants.iter().map(selection).collect();
+
     println!("without a mutant:");
-    ensure!(matches!(test()?, MutantOutcome::Survived(_)), "the test does not pass without a mutant");
-    test_each(&mutants, |_| test())
+    ensure!(matches!(test(&selections)?, MutantOutcome::Survived(_)), "the test does not pass without a mutant");
+    test_each(&mutants, |mutant| test(&[selection(mutant)]))
 }
 
 fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>) -> Result<()> {

@@ -1,7 +1,6 @@
 //! The fuzzer's main loop: generates batches of models, runs them, and prints the progress and the totals.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::{ensure, Context, Result};
@@ -10,7 +9,7 @@ use crate::batch::{self, BatchRunner};
 use crate::generate::generate;
 use crate::tally::{Record, Tally, DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, WARNINGS};
 
-const MODELS_PER_BATCH: u64 = 25;
+const MODELS_PER_BATCH: usize = 10;
 
 /// The warnings that report a difference between a model and its nodes. No other warning excuses one.
 const REPORTS: [&str; 3] = ["answer-in-one-step", "computed-inbox", "link-across-crash"];
@@ -23,8 +22,17 @@ pub struct Campaign {
     pub model_count: u64,
     /// The time after which no further batch starts.
     pub time_limit: Duration,
-    /// `true` to stop after the first batch with an unreported difference.
-    pub fails_fast: bool,
+    /// Unless this is empty, the fuzzer tests only the models that contain every line of some selection, and stops
+    /// after the first batch with an unreported difference.
+    pub selections: Vec<String>,
+}
+
+impl Campaign {
+    fn selects(&self, seed: u64) -> bool {
+        let text = generate(seed).text();
+        let matches = |selection: &String| selection.lines().all(|line| text.contains(line));
+        self.selections.is_empty() || self.selections.iter().any(matches)
+    }
 }
 
 /// Runs the fuzzer, and returns the number of deployments with an unreported difference.
@@ -38,13 +46,14 @@ pub fn fuzz(campaign: &Campaign) -> Result<u64> {
     println!("deployments from seed {}; reports go to {}", campaign.first_seed, runner.reports.display());
 
     let end = campaign.first_seed.saturating_add(campaign.model_count);
-    for first in (campaign.first_seed..end).step_by(MODELS_PER_BATCH as usize) {
-        let seeds = first..end.min(first.saturating_add(MODELS_PER_BATCH));
-        test_batch(seeds.clone(), &mut runner, &mut tally).with_context(|| format!("seeds {seeds:?}"))?;
+    let mut remaining = (campaign.first_seed..end).filter(|seed| campaign.selects(*seed)).peekable();
+    while remaining.peek().is_some() {
+        let seeds: Vec<_> = remaining.by_ref().take(MODELS_PER_BATCH).collect();
+        test_batch(&seeds, &mut runner, &mut tally).with_context(|| format!("seeds {seeds:?}"))?;
 
         let totals = [MODELS, DEPLOYMENTS, RUNS, DIFFERENCES].map(|group| format!("{} {group}", tally.total(group)));
         println!("{:5} s  {}", started.elapsed().as_secs(), totals.join(", "));
-        if started.elapsed() >= campaign.time_limit || campaign.fails_fast && tally.total(DIFFERENCES) > 0 {
+        if started.elapsed() >= campaign.time_limit || !campaign.selections.is_empty() && tally.total(DIFFERENCES) > 0 {
             break;
         }
     }
@@ -54,11 +63,11 @@ pub fn fuzz(campaign: &Campaign) -> Result<u64> {
     Ok(tally.total(DIFFERENCES))
 }
 
-fn test_batch(seeds: Range<u64>, runner: &mut BatchRunner, tally: &mut Tally) -> Result<()> {
+fn test_batch(seeds: &[u64], runner: &mut BatchRunner, tally: &mut Tally) -> Result<()> {
     let mut modules = Vec::new();
     let mut warned = BTreeSet::new();
     let mut reported = BTreeSet::new();
-    for seed in seeds {
+    for &seed in seeds {
         // Production uses more jobs than the configuration from which its code was generated.
         let model = generate(seed);
         let compilation = model.compile(1);

@@ -8,17 +8,15 @@ use mpcal_deployment_fuzz::{fuzz, Campaign};
 
 fn campaign() -> Result<Campaign> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
-    let (numbers, fails_fast) = match arguments.split_last() {
-        Some((last, rest)) if last == "--fail-fast" => (rest, true),
-        _ => (&arguments[..], false),
+    let [seed, count, seconds, selections @ ..] = &arguments[..] else {
+        bail!("usage: fuzz-deployments SEED COUNT SECONDS [SELECTION]...")
     };
-    let [seed, count, seconds] = numbers else { bail!("usage: fuzz-deployments SEED COUNT SECONDS [--fail-fast]") };
 
     Ok(Campaign {
         first_seed: seed.parse()?,
         model_count: count.parse()?,
         time_limit: Duration::from_secs(seconds.parse()?),
-        fails_fast,
+        selections: selections.to_vec(),
     })
 }
 

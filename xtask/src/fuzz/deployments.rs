@@ -33,13 +33,13 @@ impl Deployments {
 
     /// Runs the fuzzer against each mutant that one of `parts` selects. Returns `Err` if one survives.
     pub(super) fn run_mutants(&self, parts: &[String]) -> Result<()> {
-        mutants::run_with(parts, || {
+        mutants::run_with(parts, |selections| {
             if run(mutants::in_copy(&mut cargo(BUILD))).is_err() {
                 return Ok(MutantOutcome::DoesNotCompile);
             }
 
             let mut fuzzer = self.command(&root().join(mutants::TARGET).join("debug").join(PROGRAM));
-            let status = fuzzer.arg("--fail-fast").status().context("cannot run the fuzzer")?;
+            let status = fuzzer.args(selections).status().context("cannot run the fuzzer")?;
             if status.code() == Some(DIFFERENCE) {
                 return Ok(MutantOutcome::Killed("the fuzzer".to_owned()));
             }

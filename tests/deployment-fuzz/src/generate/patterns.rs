@@ -74,7 +74,11 @@ fn computed_inbox(generator: &mut Generator) {
     let (sender, receiver) = generator.pair();
     let shards = generator.declare("shards", Some("11..13"), "<<>>", Some("DurableLink"));
 
+    if generator.one_in(3) {
+        generator.write(sender, &shards, "[13]", "8");
+    }
     generator.write(sender, &shards, "[12]", "7");
+
     generator.step(receiver, "$job := 2;".to_owned());
     let index = generator.pick(&["[10 + $job]", "[12]"]);
     generator.read(receiver, &shards, index, &[""], "v");
