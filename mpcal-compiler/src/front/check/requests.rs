@@ -44,7 +44,9 @@ impl Lint<'_> {
         self.out.push(
             Diagnostic::warning("ambiguous-reply", reply.span, "this reply does not say which request it answers")
                 .because("the process may have read another request since, so a client cannot find the caller")
-                .help("give each request a field `requestId`, and copy it to the reply"),
+                .help(
+                    "give each request a field `requestId`, and copy it to the reply; or answer each request at once",
+                ),
         );
     }
 

@@ -83,6 +83,8 @@ enum Origin {
     Collection,
     /// An element of such a collection.
     Element,
+    /// An element that the process takes without a key, as it would take the next waiting caller.
+    Waiter,
     /// A variable that the process changes.
     State,
 }
@@ -109,7 +111,7 @@ impl Dependencies {
                         all.bind(*bound, all.variables.get(&code.referent(*parameter)).cloned().unwrap_or_default());
                     }
                     Step::Let { bound, value, .. } => all.bind(*bound, all.of(value)),
-                    Step::Pick { bound, set } => all.bind(*bound, extracted(all.of(set))),
+                    Step::Pick { bound, set } => all.bind(*bound, dequeued(all.of(set))),
                     Step::Assign { variable, path, value, .. } if !path.is_empty() => {
                         all.assign(*variable, collected(all.of(value)));
                     }
@@ -146,8 +148,9 @@ impl Dependencies {
             {
                 collected(inner)
             }
-            ExprKind::Builtin(operator, _) if operator.id == Op::Head => extracted(inner),
-            ExprKind::Index(..) | ExprKind::Choose(..) => extracted(inner),
+            ExprKind::Builtin(operator, _) if operator.id == Op::Head => dequeued(inner),
+            ExprKind::Choose(..) => dequeued(inner),
+            ExprKind::Index(..) => extracted(inner),
             _ => inner,
         }
     }
@@ -179,6 +182,13 @@ fn extracted(mut origins: BTreeSet<Origin>) -> BTreeSet<Origin> {
         origins.insert(Origin::Element);
     }
     origins
+}
+
+fn dequeued(mut origins: BTreeSet<Origin>) -> BTreeSet<Origin> {
+    if origins.contains(&Origin::Collection) {
+        origins.insert(Origin::Waiter);
+    }
+    extracted(origins)
 }
 
 /// The abstract state of one path. A request is identified by the name that its read binds.
@@ -284,7 +294,9 @@ impl PathSearch<'_> {
 
         let uses_only_earlier = uses(path.earlier) && !uses(path.last) && !path.has_read;
         let is_surplus = path.is_last_answered && path.earlier.is_some();
-        let is_certain = uses_only_earlier || (is_surplus && origins.contains(&Origin::Element));
+        let serves_waiter = path.earlier.is_some() && origins.contains(&Origin::Waiter);
+
+        let is_certain = uses_only_earlier || serves_waiter || (is_surplus && origins.contains(&Origin::Element));
         if is_certain || (is_surplus && !path.is_abandoned) {
             self.found.push(LateReply { span, is_certain });
         }
