@@ -180,45 +180,54 @@ New == [version |-> "new", parts |-> <<B, A, A>>]
     told = {};
     late = FALSE;
     faults = Faults;
+    faultsEnded = FALSE;
 
   fair process (balance = Balancer)
   {
     balance_:
       while (TRUE) {
-        \* The runtime resolves this choice fairly, which spreads the load over the servers.
-        with (server \in Servers) {
-          \* Read dead[server] via FailureDetector
-          with (branch \in 1..2) {
-            await branch = 2 => faults > 0;
-            with (deadRead \in {IF branch = 1 THEN dead[server] ELSE ~dead[server]};
-                  faults2 \in {IF branch = 1 THEN faults ELSE faults - 1}) {
-              await ~deadRead;
-              \* Read questions[self] via LossyLink
-              with (sender \in DOMAIN questions[Balancer];
-                    queue = questions[Balancer][sender];
-                    questions2 = [questions EXCEPT
-                                   ![Balancer] =
-                                     [other \in {known \in DOMAIN questions[Balancer] :
-                                                  known # sender \/ Len(queue) > 1} |->
-                                       IF other = sender THEN Tail(queue) ELSE questions[Balancer][other]]];
-                    questionsRead = Head(queue)) {
-                \* Write questions[server] via LossyLink
-                either {
-                  questions := [questions2 EXCEPT
-                                 ![server] = [other \in DOMAIN questions2[server] \cup {Balancer} |->
-                                               IF other # Balancer THEN questions2[server][other]
-                                               ELSE IF Balancer \in DOMAIN questions2[server]
-                                               THEN Append(questions2[server][other], questionsRead)
-                                               ELSE <<questionsRead>>]];
-                  faults := faults2;
-                } or {
-                  await faults2 > 0;
-                  faults := faults2 - 1;
-                  questions := [questions2 EXCEPT ![server] = questions2[server]];
+        either {
+          \* The runtime resolves this choice fairly, which spreads the load over the servers.
+          with (server \in Servers) {
+            \* Read dead[server] via FailureDetector
+            with (branch \in 1..2) {
+              await branch = 2 => faults > 0;
+              await branch = 2 => ~faultsEnded;
+              with (deadRead \in {IF branch = 1 THEN dead[server] ELSE ~dead[server]};
+                    faults2 \in {IF branch = 1 THEN faults ELSE faults - 1}) {
+                await ~deadRead;
+                \* Read questions[self] via LossyLink
+                with (sender \in DOMAIN questions[Balancer];
+                      queue = questions[Balancer][sender];
+                      questions2 = [questions EXCEPT
+                                     ![Balancer] =
+                                       [other \in {known \in DOMAIN questions[Balancer] :
+                                                    known # sender \/ Len(queue) > 1} |->
+                                         IF other = sender THEN Tail(queue) ELSE questions[Balancer][other]]];
+                      questionsRead = Head(queue)) {
+                  \* Write questions[server] via LossyLink
+                  either {
+                    questions := [questions2 EXCEPT
+                                   ![server] = [other \in DOMAIN questions2[server] \cup {Balancer} |->
+                                                 IF other # Balancer THEN questions2[server][other]
+                                                 ELSE IF Balancer \in DOMAIN questions2[server]
+                                                 THEN Append(questions2[server][other], questionsRead)
+                                                 ELSE <<questionsRead>>]];
+                    faults := faults2;
+                  } or {
+                    await faults2 > 0;
+                    await ~faultsEnded;
+                    faults := faults2 - 1;
+                    questions := [questions2 EXCEPT ![server] = questions2[server]];
+                  };
                 };
               };
             };
           };
+        } or {
+          await ~faultsEnded;
+          await faults > 0;
+          faultsEnded := TRUE;
         };
       };
   }
@@ -249,6 +258,7 @@ New == [version |-> "new", parts |-> <<B, A, A>>]
                       ELSE <<value>>];
                 } or {
                   await faults > 0;
+                  await ~faultsEnded;
                   faults := faults - 1;
                   answers[question.from] := answers[question.from];
                 };
@@ -288,6 +298,7 @@ New == [version |-> "new", parts |-> <<B, A, A>>]
                     ELSE <<value>>];
               } or {
                 await faults > 0;
+                await ~faultsEnded;
                 faults := faults - 1;
                 questions[source] := questions[source];
               };

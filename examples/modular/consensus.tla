@@ -237,6 +237,7 @@ ByQuorum(lengths) ==
     crash = FALSE;
     crashes = Crashes;
     agreement = [Asked |-> {}, Decided |-> {}];
+    faultsEnded = FALSE;
 
   process (server \in Servers)
   variables term = 0; origin = 0; log = <<>>; promised = {}; held = [s \in Servers |-> 0]; length = 0; told = 0;
@@ -244,198 +245,206 @@ ByQuorum(lengths) ==
     serve:
       while (TRUE) {
         either {
-          \* Read inbox[self] via Inbox
-          with (m \in network[self]) {
-            \* The statements below merge these branches:
-            \* if: Macro Join(m.term)
-            \* if: if: Write send via Post
-            with (term2 = m.term;
-                  value = [s \in {m.from} |->
-                            [kind |-> "promise", from |-> self, term |-> term2, origin |-> origin, log |-> log]];
-                  term3 \in {IF m.term > term THEN term2 ELSE term};
-                  promised2 \in {IF m.term > term THEN {} ELSE promised};
-                  network2 \in {IF m.term > term
-                                THEN IF m.kind = "elect"
-                                     THEN [to \in Servers |->
-                                            IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]]
-                                     ELSE network
-                                ELSE network}) {
-              term := term3;
-              if (m.term = term) {
-                if (m.kind = "promise") {
-                  if (promised2 # {}) {
-                    with (promised3 \in {promised2 \cup {m.from}};
-                          condition = m.origin > origin \/ (m.origin = origin /\ Len(m.log) > Len(log));
-                          origin2 \in {IF condition THEN m.origin ELSE origin}) {
-                      if (condition) {
-                        log := m.log;
-                      };
-                      if (IsQuorum(promised3)) {
-                        promised := {};
-                        origin := term;
-                        held := [s \in Servers |-> 0];
-                        \* Macro Copy(Servers \ {self})
-                        \* Write send via Post
-                        with (value2 = [s \in Servers \ {self} |->
-                                         [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
-                          network := [to \in Servers |->
-                                       IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+          either {
+            \* Read inbox[self] via Inbox
+            with (m \in network[self]) {
+              \* The statements below merge these branches:
+              \* if: Macro Join(m.term)
+              \* if: if: Write send via Post
+              with (term2 = m.term;
+                    value = [s \in {m.from} |->
+                              [kind |-> "promise", from |-> self, term |-> term2, origin |-> origin, log |-> log]];
+                    term3 \in {IF m.term > term THEN term2 ELSE term};
+                    promised2 \in {IF m.term > term THEN {} ELSE promised};
+                    network2 \in {IF m.term > term
+                                  THEN IF m.kind = "elect"
+                                       THEN [to \in Servers |->
+                                              IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]]
+                                       ELSE network
+                                  ELSE network}) {
+                term := term3;
+                if (m.term = term) {
+                  if (m.kind = "promise") {
+                    if (promised2 # {}) {
+                      with (promised3 \in {promised2 \cup {m.from}};
+                            condition = m.origin > origin \/ (m.origin = origin /\ Len(m.log) > Len(log));
+                            origin2 \in {IF condition THEN m.origin ELSE origin}) {
+                        if (condition) {
+                          log := m.log;
                         };
-                      } else {
-                        network := network2 || origin := origin2 || promised := promised3;
+                        if (IsQuorum(promised3)) {
+                          promised := {};
+                          origin := term;
+                          held := [s \in Servers |-> 0];
+                          \* Macro Copy(Servers \ {self})
+                          \* Write send via Post
+                          with (value2 = [s \in Servers \ {self} |->
+                                           [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                            commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                            network := [to \in Servers |->
+                                         IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                          };
+                        } else {
+                          network := network2 || origin := origin2 || promised := promised3;
+                        };
                       };
+                    } else {
+                      network := network2 || promised := promised2;
                     };
                   } else {
-                    network := network2 || promised := promised2;
-                  };
-                } else {
-                  if (m.kind = "copy") {
-                    if (origin < term \/ m.start + Len(m.commands) > Len(log)) {
-                      log := SubSeq(log, 1, m.start) \o m.commands;
-                      origin := term;
-                    };
-                    \* Macro Follow(m, FALSE)
-                    \* Write election via Timer
-                    assert TRUE;
-                    election := election;
-                    if (origin = term) {
-                      length := Max(length, Min(m.decided, Len(log)));
-                    };
-                    \* Write send via Post
-                    with (value2 = [s \in {m.from} |->
-                                     [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
-                                      length |-> IF origin = term THEN Len(log) ELSE 0]]) {
-                      network := [to \in Servers |->
-                                   IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
-                    };
-                  } else if (m.kind = "beat") {
-                    \* Macro Follow(m, TRUE)
-                    \* Write election via Timer
-                    assert TRUE;
-                    election := election;
-                    if (origin = term) {
-                      length := Max(length, Min(m.decided, Len(log)));
-                    };
-                    \* Write send via Post
-                    with (value2 = [s \in {m.from} |->
-                                     [kind |-> "held", from |-> self, term |-> term, again |-> TRUE,
-                                      length |-> IF origin = term THEN Len(log) ELSE 0]]) {
-                      network := [to \in Servers |->
-                                   IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
-                    };
-                  } else if (m.kind = "held") {
-                    if (m.length > held[m.from] \/ m.again) {
-                      held[m.from] := Max(held[m.from], m.length);
-                      length := Max(length, ByQuorum([held EXCEPT ![self] = Len(log)]));
-                      if (held[m.from] < Len(log)) {
-                        \* Macro Copy({m.from})
-                        \* Write send via Post
-                        with (value2 = [s \in {m.from} |->
-                                         [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
-                          network := [to \in Servers |->
-                                       IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                    if (m.kind = "copy") {
+                      if (origin < term \/ m.start + Len(m.commands) > Len(log)) {
+                        log := SubSeq(log, 1, m.start) \o m.commands;
+                        origin := term;
+                      };
+                      \* Macro Follow(m, FALSE)
+                      \* Write election via Timer
+                      assert TRUE;
+                      election := election;
+                      if (origin = term) {
+                        length := Max(length, Min(m.decided, Len(log)));
+                      };
+                      \* Write send via Post
+                      with (value2 = [s \in {m.from} |->
+                                       [kind |-> "held", from |-> self, term |-> term, again |-> FALSE,
+                                        length |-> IF origin = term THEN Len(log) ELSE 0]]) {
+                        network := [to \in Servers |->
+                                     IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                      };
+                    } else if (m.kind = "beat") {
+                      \* Macro Follow(m, TRUE)
+                      \* Write election via Timer
+                      assert TRUE;
+                      election := election;
+                      if (origin = term) {
+                        length := Max(length, Min(m.decided, Len(log)));
+                      };
+                      \* Write send via Post
+                      with (value2 = [s \in {m.from} |->
+                                       [kind |-> "held", from |-> self, term |-> term, again |-> TRUE,
+                                        length |-> IF origin = term THEN Len(log) ELSE 0]]) {
+                        network := [to \in Servers |->
+                                     IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                      };
+                    } else if (m.kind = "held") {
+                      if (m.length > held[m.from] \/ m.again) {
+                        held[m.from] := Max(held[m.from], m.length);
+                        length := Max(length, ByQuorum([held EXCEPT ![self] = Len(log)]));
+                        if (held[m.from] < Len(log)) {
+                          \* Macro Copy({m.from})
+                          \* Write send via Post
+                          with (value2 = [s \in {m.from} |->
+                                           [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                            commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                            network := [to \in Servers |->
+                                         IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                          };
+                        } else {
+                          network := network2;
                         };
                       } else {
                         network := network2;
                       };
+                    } else if (m.kind = "ask") {
+                      \* Macro Add(m.command)
+                      with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
+                        log := Append(log, m.command);
+                        \* Macro Copy(upToDate)
+                        \* Write send via Post
+                        with (value2 = [s \in upToDate |->
+                                         [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                          commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                          network := [to \in Servers |->
+                                       IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
+                        };
+                      };
                     } else {
                       network := network2;
                     };
-                  } else if (m.kind = "ask") {
-                    \* Macro Add(m.command)
-                    with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
-                      log := Append(log, m.command);
-                      \* Macro Copy(upToDate)
-                      \* Write send via Post
-                      with (value2 = [s \in upToDate |->
-                                       [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                                        commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
-                        network := [to \in Servers |->
-                                     IF to \in DOMAIN value2 THEN network2[to] \cup {value2[to]} ELSE network2[to]];
-                      };
-                    };
-                  } else {
-                    network := network2;
+                    promised := promised2;
                   };
-                  promised := promised2;
+                } else {
+                  network := network2 || promised := promised2;
                 };
-              } else {
-                network := network2 || promised := promised2;
               };
             };
-          };
-        } or {
-          await ~Leads(self, term, origin);
-          \* Read election via Timer
-          await TRUE;
-          \* Write election via Timer
-          assert TRUE;
-          election := election;
-          \* Macro Join(NextTerm(term, self))
-          term := NextTerm(term, self);
-          promised := {self};
-          \* Write send via Post
-          with (value = [s \in Servers \ {self} |-> [kind |-> "elect", from |-> self, term |-> term]]) {
-            network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
-          };
-        } or {
-          \* The current term has a leader.
-          await term > 0 /\ origin = term;
-          \* Read ask via Asked
-          with (command \in agreement.Asked) {
-            if (Owner(term) = self) {
-              \* Macro Add(command)
-              with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
-                log := Append(log, command);
-                \* Macro Copy(upToDate)
+          } or {
+            await ~Leads(self, term, origin);
+            \* Read election via Timer
+            await TRUE;
+            \* Write election via Timer
+            assert TRUE;
+            election := election;
+            \* Macro Join(NextTerm(term, self))
+            term := NextTerm(term, self);
+            promised := {self};
+            \* Write send via Post
+            with (value = [s \in Servers \ {self} |-> [kind |-> "elect", from |-> self, term |-> term]]) {
+              network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+            };
+          } or {
+            \* The current term has a leader.
+            await term > 0 /\ origin = term;
+            \* Read ask via Asked
+            with (command \in agreement.Asked) {
+              if (Owner(term) = self) {
+                \* Macro Add(command)
+                with (upToDate = {s \in Servers \ {self} : held[s] = Len(log)}) {
+                  log := Append(log, command);
+                  \* Macro Copy(upToDate)
+                  \* Write send via Post
+                  with (value = [s \in upToDate |->
+                                  [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
+                                   commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                    network := [to \in Servers |->
+                                 IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+                  };
+                };
+              } else {
                 \* Write send via Post
-                with (value = [s \in upToDate |->
-                                [kind |-> "copy", from |-> self, term |-> term, start |-> held[s],
-                                 commands |-> SubSeq(log, held[s] + 1, Len(log)), decided |-> length]]) {
+                with (value = [s \in {Owner(term)} |->
+                                [kind |-> "ask", from |-> self, term |-> term, command |-> command]]) {
                   network := [to \in Servers |->
                                IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
                 };
               };
-            } else {
-              \* Write send via Post
-              with (value = [s \in {Owner(term)} |->
-                              [kind |-> "ask", from |-> self, term |-> term, command |-> command]]) {
-                network := [to \in Servers |->
-                             IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
-              };
             };
+          } or {
+            await Leads(self, term, origin);
+            \* Read heartbeat via Timeout
+            if (~Heartbeats) {
+              await early > 0;
+              await ~faultsEnded;
+              early := early - 1;
+            };
+            \* Write send via Post
+            with (value = [s \in Servers \ {self} |->
+                            [kind |-> "beat", from |-> self, term |-> term, decided |-> length]]) {
+              network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
+            };
+          } or {
+            await told < length;
+            told := told + 1;
+            \* Write decided via Decided
+            with (value = [place |-> told, command |-> log[told]]) {
+              assert value \in Decided(agreement);
+              agreement := [agreement EXCEPT !.Decided = @ \cup {value}];
+            };
+          } or {
+            \* Read crash via Crash
+            await crashes > 0;
+            await ~faultsEnded;
+            crashes := crashes - 1;
+            crash := TRUE;
+            promised := {};
+            held := [s \in Servers |-> 0];
+            length := 0;
+            told := 0;
           };
         } or {
-          await Leads(self, term, origin);
-          \* Read heartbeat via Timeout
-          if (~Heartbeats) {
-            await early > 0;
-            early := early - 1;
-          };
-          \* Write send via Post
-          with (value = [s \in Servers \ {self} |->
-                          [kind |-> "beat", from |-> self, term |-> term, decided |-> length]]) {
-            network := [to \in Servers |-> IF to \in DOMAIN value THEN network[to] \cup {value[to]} ELSE network[to]];
-          };
-        } or {
-          await told < length;
-          told := told + 1;
-          \* Write decided via Decided
-          with (value = [place |-> told, command |-> log[told]]) {
-            assert value \in Decided(agreement);
-            agreement := [agreement EXCEPT !.Decided = @ \cup {value}];
-          };
-        } or {
-          \* Read crash via Crash
-          await crashes > 0;
-          crashes := crashes - 1;
-          crash := TRUE;
-          promised := {};
-          held := [s \in Servers |-> 0];
-          length := 0;
-          told := 0;
+          await ~faultsEnded;
+          await early > 0 \/ crashes > 0;
+          faultsEnded := TRUE;
         };
       };
   }

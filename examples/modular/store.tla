@@ -141,6 +141,7 @@ Newest(clients) ==
     crash = FALSE;
     crashes = Crashes;
     agreement = [Decided |-> {}, Asked |-> {}];
+    faultsEnded = FALSE;
 
   process (replica \in Replicas)
   variables applied = 0; entries = NoEntries; sessions = NoSessions;
@@ -148,59 +149,66 @@ Newest(clients) ==
     serve:
       while (TRUE) {
         either {
-          \* Read wish via Wish
-          with (branch \in 1..2;
-                client \in IF branch = 1 THEN {c \in Clients : ~clients[c].waits /\ clients[c].number < Rounds}
-                           ELSE {0};
-                clients2 = [clients EXCEPT
-                             ![client] = [number |-> clients[client].number + 1, waits |-> TRUE, version |-> 0,
-                                          known |-> Newest(clients)]];
-                client2 \in IF branch = 2 THEN {c \in Clients : clients[c].waits} ELSE {0};
-                clients3 \in {IF branch = 1 THEN clients2 ELSE clients};
-                wishRead \in {IF branch = 1 THEN CommandOf(client, clients2[client].number)
-                              ELSE CommandOf(client2, clients[client2].number)}) {
-            clients := clients3;
-            with (command = wishRead) {
-              \* Write ask via Asked
-              assert command \in Asked(agreement);
-              agreement := [agreement EXCEPT !.Asked = @ \cup {command}];
+          either {
+            \* Read wish via Wish
+            with (branch \in 1..2;
+                  client \in IF branch = 1 THEN {c \in Clients : ~clients[c].waits /\ clients[c].number < Rounds}
+                             ELSE {0};
+                  clients2 = [clients EXCEPT
+                               ![client] = [number |-> clients[client].number + 1, waits |-> TRUE, version |-> 0,
+                                            known |-> Newest(clients)]];
+                  client2 \in IF branch = 2 THEN {c \in Clients : clients[c].waits} ELSE {0};
+                  clients3 \in {IF branch = 1 THEN clients2 ELSE clients};
+                  wishRead \in {IF branch = 1 THEN CommandOf(client, clients2[client].number)
+                                ELSE CommandOf(client2, clients[client2].number)}) {
+              clients := clients3;
+              with (command = wishRead) {
+                \* Write ask via Asked
+                assert command \in Asked(agreement);
+                agreement := [agreement EXCEPT !.Asked = @ \cup {command}];
+              };
             };
-          };
-        } or {
-          \* Read decided via Decided
-          with (decision \in agreement.Decided) {
-            if (decision.place = applied + 1) {
-              applied := applied + 1;
-              with (command = decision.command) {
-                \* A command that was submitted twice may have been decided twice.
-                if (~IsDone(sessions, command)) {
-                  with (outcome = Outcome(entries, command)) {
-                    if (command.op = Put) {
-                      entries := command.key :> outcome @@ entries;
+          } or {
+            \* Read decided via Decided
+            with (decision \in agreement.Decided) {
+              if (decision.place = applied + 1) {
+                applied := applied + 1;
+                with (command = decision.command) {
+                  \* A command that was submitted twice may have been decided twice.
+                  if (~IsDone(sessions, command)) {
+                    with (outcome = Outcome(entries, command)) {
+                      if (command.op = Put) {
+                        entries := command.key :> outcome @@ entries;
+                      };
+                      sessions := command.client :> [number |-> command.number, outcome |-> outcome] @@ sessions;
                     };
-                    sessions := command.client :> [number |-> command.number, outcome |-> outcome] @@ sessions;
                   };
-                };
-                with (session = sessions[command.client]) {
-                  \* Write answer via Answer
-                  with (value = [client |-> command.client, number |-> session.number, outcome |-> session.outcome]) {
-                    if (clients[value.client].waits /\ clients[value.client].number = value.number) {
-                      clients := [clients EXCEPT
-                                   ![value.client].waits = FALSE, ![value.client].version = value.outcome.version];
+                  with (session = sessions[command.client]) {
+                    \* Write answer via Answer
+                    with (value = [client |-> command.client, number |-> session.number, outcome |-> session.outcome]) {
+                      if (clients[value.client].waits /\ clients[value.client].number = value.number) {
+                        clients := [clients EXCEPT
+                                     ![value.client].waits = FALSE, ![value.client].version = value.outcome.version];
+                      };
                     };
                   };
                 };
               };
             };
+          } or {
+            \* Read crash via Crash
+            await crashes > 0;
+            await ~faultsEnded;
+            crashes := crashes - 1;
+            crash := TRUE;
+            applied := 0;
+            entries := NoEntries;
+            sessions := NoSessions;
           };
         } or {
-          \* Read crash via Crash
+          await ~faultsEnded;
           await crashes > 0;
-          crashes := crashes - 1;
-          crash := TRUE;
-          applied := 0;
-          entries := NoEntries;
-          sessions := NoSessions;
+          faultsEnded := TRUE;
         };
       };
   }

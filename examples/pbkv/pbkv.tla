@@ -343,6 +343,7 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
              known |-> [client \in Clients |-> [key \in Keys |-> 0]], made |-> {}, isRight |-> TRUE];
     late = FALSE;
     delays = Delays;
+    faultsEnded = FALSE;
 
   fair process (witness = Witness)
   variables judged = 0;
@@ -382,139 +383,148 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
     serve:
       while (TRUE) {
         either {
-          await role # Backup /\ ~waits;
-          \* Read requests[self] via Requests
-          with (count \in 1..Together;
-                wanted \in [1..count -> requests[self]];
-                after = After([entries |-> entries[self], answers |-> answered[self]], wanted);
-                changed = {wanted[i].key : i \in DOMAIN wanted} \cap DOMAIN after.entries;
-                told = [client \in {wanted[i].from : i \in DOMAIN wanted} |-> after.answers[client]]) {
-            entries[self] := after.entries;
-            answered[self] := after.answers;
-            if (role = Alone) {
-              \* Write answer via Answers
-              answers := [client \in Clients |->
-                           IF client \in DOMAIN told THEN answers[client] \cup {told[client]} ELSE answers[client]];
-            } else {
-              waits := TRUE;
-              owed := told;
-              \* Write network[Other(self)] via DurableLink
-              with (value = [kind |-> Copy, from |-> self, epoch |-> epoch,
-                             entries |-> [key \in changed |-> after.entries[key]], answers |-> told]) {
-                network[Other(self)] :=
-                  [other \in DOMAIN network[Other(self)] \cup {self} |->
-                    IF other # self THEN network[Other(self)][other]
-                    ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
-                    ELSE <<value>>];
+          either {
+            await role # Backup /\ ~waits;
+            \* Read requests[self] via Requests
+            with (count \in 1..Together;
+                  wanted \in [1..count -> requests[self]];
+                  after = After([entries |-> entries[self], answers |-> answered[self]], wanted);
+                  changed = {wanted[i].key : i \in DOMAIN wanted} \cap DOMAIN after.entries;
+                  told = [client \in {wanted[i].from : i \in DOMAIN wanted} |-> after.answers[client]]) {
+              entries[self] := after.entries;
+              answered[self] := after.answers;
+              if (role = Alone) {
+                \* Write answer via Answers
+                answers := [client \in Clients |->
+                             IF client \in DOMAIN told THEN answers[client] \cup {told[client]} ELSE answers[client]];
+              } else {
+                waits := TRUE;
+                owed := told;
+                \* Write network[Other(self)] via DurableLink
+                with (value = [kind |-> Copy, from |-> self, epoch |-> epoch,
+                               entries |-> [key \in changed |-> after.entries[key]], answers |-> told]) {
+                  network[Other(self)] :=
+                    [other \in DOMAIN network[Other(self)] \cup {self} |->
+                      IF other # self THEN network[Other(self)][other]
+                      ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
+                      ELSE <<value>>];
+                };
               };
             };
-          };
-        } or {
-          \* Read network[self] via DurableLink
-          with (sender \in DOMAIN network[self];
-                queue = network[self][sender];
-                network2 = [network EXCEPT
-                             ![self] = [other \in {known \in DOMAIN network[self] :
-                                                    known # sender \/ Len(queue) > 1} |->
-                                         IF other = sender THEN Tail(queue) ELSE network[self][other]]];
-                message = Head(queue)) {
-            if (message.kind = Copy) {
-              if (message.epoch > epoch) {
-                \* A full state transfer from the server that ran alone.
-                role := Backup;
-                epoch := message.epoch;
-                waits := FALSE;
-                asked := FALSE;
-                entries[self] := message.entries;
-                answered[self] := message.answers;
-                \* Write network[message.from] via DurableLink
-                with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
-                  network := [network2 EXCEPT
-                               ![message.from] =
-                                 [other \in DOMAIN network2[message.from] \cup {self} |->
-                                   IF other # self THEN network2[message.from][other]
-                                   ELSE IF self \in DOMAIN network2[message.from]
-                                   THEN Append(network2[message.from][other], value)
-                                   ELSE <<value>>]];
-                };
-              } else if (role = Backup) {
-                entries[self] := message.entries @@ entries[self];
-                answered[self] := message.answers @@ answered[self];
-                \* Write network[message.from] via DurableLink
-                with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
-                  network := [network2 EXCEPT
-                               ![message.from] =
-                                 [other \in DOMAIN network2[message.from] \cup {self} |->
-                                   IF other # self THEN network2[message.from][other]
-                                   ELSE IF self \in DOMAIN network2[message.from]
-                                   THEN Append(network2[message.from][other], value)
-                                   ELSE <<value>>]];
+          } or {
+            \* Read network[self] via DurableLink
+            with (sender \in DOMAIN network[self];
+                  queue = network[self][sender];
+                  network2 = [network EXCEPT
+                               ![self] = [other \in {known \in DOMAIN network[self] :
+                                                      known # sender \/ Len(queue) > 1} |->
+                                           IF other = sender THEN Tail(queue) ELSE network[self][other]]];
+                  message = Head(queue)) {
+              if (message.kind = Copy) {
+                if (message.epoch > epoch) {
+                  \* A full state transfer from the server that ran alone.
+                  role := Backup;
+                  epoch := message.epoch;
+                  waits := FALSE;
+                  asked := FALSE;
+                  entries[self] := message.entries;
+                  answered[self] := message.answers;
+                  \* Write network[message.from] via DurableLink
+                  with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
+                    network := [network2 EXCEPT
+                                 ![message.from] =
+                                   [other \in DOMAIN network2[message.from] \cup {self} |->
+                                     IF other # self THEN network2[message.from][other]
+                                     ELSE IF self \in DOMAIN network2[message.from]
+                                     THEN Append(network2[message.from][other], value)
+                                     ELSE <<value>>]];
+                  };
+                } else if (role = Backup) {
+                  entries[self] := message.entries @@ entries[self];
+                  answered[self] := message.answers @@ answered[self];
+                  \* Write network[message.from] via DurableLink
+                  with (value = [kind |-> Copied, from |-> self, epoch |-> epoch]) {
+                    network := [network2 EXCEPT
+                                 ![message.from] =
+                                   [other \in DOMAIN network2[message.from] \cup {self} |->
+                                     IF other # self THEN network2[message.from][other]
+                                     ELSE IF self \in DOMAIN network2[message.from]
+                                     THEN Append(network2[message.from][other], value)
+                                     ELSE <<value>>]];
+                  };
+                } else {
+                  network := network2;
                 };
               } else {
+                if (message.epoch = epoch /\ role # Alone) {
+                  if (message.kind = Granted) {
+                    role := Alone;
+                  };
+                  if (waits) {
+                    waits := FALSE;
+                    \* Write answer via Answers
+                    answers := [client \in Clients |->
+                                 IF client \in DOMAIN owed THEN answers[client] \cup {owed[client]}
+                                 ELSE answers[client]];
+                  };
+                };
                 network := network2;
               };
-            } else {
-              if (message.epoch = epoch /\ role # Alone) {
-                if (message.kind = Granted) {
-                  role := Alone;
+            };
+          } or {
+            await role # Alone /\ ~asked;
+            \* Read dead[Other(self)] via FailureDetector
+            with (branch \in 1..2) {
+              await branch = 2 => doubts > 0;
+              await branch = 2 => ~faultsEnded;
+              with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
+                with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
+                  doubts := doubts2;
                 };
-                if (waits) {
-                  waits := FALSE;
-                  \* Write answer via Answers
-                  answers := [client \in Clients |->
-                               IF client \in DOMAIN owed THEN answers[client] \cup {owed[client]} ELSE answers[client]];
-                };
+                await deadRead;
               };
-              network := network2;
+            };
+            asked := TRUE;
+            \* Write network[Witness] via DurableLink
+            with (value = [kind |-> Ask, from |-> self, epoch |-> epoch]) {
+              network[Witness] :=
+                [other \in DOMAIN network[Witness] \cup {self} |->
+                  IF other # self THEN network[Witness][other]
+                  ELSE IF self \in DOMAIN network[Witness] THEN Append(network[Witness][other], value)
+                  ELSE <<value>>];
+            };
+          } or {
+            await role = Alone;
+            \* Read dead[Other(self)] via FailureDetector
+            with (branch \in 1..2) {
+              await branch = 2 => doubts > 0;
+              await branch = 2 => ~faultsEnded;
+              with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
+                with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
+                  doubts := doubts2;
+                };
+                await ~deadRead;
+              };
+            };
+            role := Primary;
+            epoch := epoch + 1;
+            asked := FALSE;
+            waits := TRUE;
+            owed := NoAnswers;
+            \* Write network[Other(self)] via DurableLink
+            with (value = [kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entries[self],
+                           answers |-> answered[self]]) {
+              network[Other(self)] :=
+                [other \in DOMAIN network[Other(self)] \cup {self} |->
+                  IF other # self THEN network[Other(self)][other]
+                  ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
+                  ELSE <<value>>];
             };
           };
         } or {
-          await role # Alone /\ ~asked;
-          \* Read dead[Other(self)] via FailureDetector
-          with (branch \in 1..2) {
-            await branch = 2 => doubts > 0;
-            with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
-              with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
-                doubts := doubts2;
-              };
-              await deadRead;
-            };
-          };
-          asked := TRUE;
-          \* Write network[Witness] via DurableLink
-          with (value = [kind |-> Ask, from |-> self, epoch |-> epoch]) {
-            network[Witness] :=
-              [other \in DOMAIN network[Witness] \cup {self} |->
-                IF other # self THEN network[Witness][other]
-                ELSE IF self \in DOMAIN network[Witness] THEN Append(network[Witness][other], value)
-                ELSE <<value>>];
-          };
-        } or {
-          await role = Alone;
-          \* Read dead[Other(self)] via FailureDetector
-          with (branch \in 1..2) {
-            await branch = 2 => doubts > 0;
-            with (deadRead \in {IF branch = 1 THEN down[Other(self)] ELSE ~down[Other(self)]}) {
-              with (doubts2 \in {IF branch = 1 THEN doubts ELSE doubts - 1}) {
-                doubts := doubts2;
-              };
-              await ~deadRead;
-            };
-          };
-          role := Primary;
-          epoch := epoch + 1;
-          asked := FALSE;
-          waits := TRUE;
-          owed := NoAnswers;
-          \* Write network[Other(self)] via DurableLink
-          with (value = [kind |-> Copy, from |-> self, epoch |-> epoch, entries |-> entries[self],
-                         answers |-> answered[self]]) {
-            network[Other(self)] :=
-              [other \in DOMAIN network[Other(self)] \cup {self} |->
-                IF other # self THEN network[Other(self)][other]
-                ELSE IF self \in DOMAIN network[Other(self)] THEN Append(network[Other(self)][other], value)
-                ELSE <<value>>];
-          };
+          await ~faultsEnded;
+          await doubts > 0;
+          faultsEnded := TRUE;
         };
       };
   }
@@ -542,35 +552,43 @@ Unanswered == [client \in Clients |-> [number |-> 0, value |-> "", version |-> 0
           late := late;
         hear:
           either {
-            \* Read answers[self] via Answer
-            with (answer \in answers[self]) {
-              if (answer.number = command.number) {
-                \* Write told via Told
-                with (value = [kind |-> command.kind, key |-> command.key, value |-> answer.value,
-                               version |-> answer.version];
-                      key = value.key;
-                      version = value.version;
-                      isPut = value.kind = Put) {
-                  users := [users EXCEPT
-                             !.isRight = /\ @
-                                         /\ version >= users.known[self][key] + (IF isPut THEN 1 ELSE 0)
-                                         /\ version <= users.puts[key]
-                                         /\ ~(isPut /\ <<key, version>> \in users.made),
-                             !.known[self] = [known \in Keys |-> 0], !.told[key] = IF version > @ THEN version ELSE @,
-                             !.made = IF isPut THEN @ \cup {<<key, version>>} ELSE @];
+            either {
+              \* Read answers[self] via Answer
+              with (answer \in answers[self]) {
+                if (answer.number = command.number) {
+                  \* Write told via Told
+                  with (value = [kind |-> command.kind, key |-> command.key, value |-> answer.value,
+                                 version |-> answer.version];
+                        key = value.key;
+                        version = value.version;
+                        isPut = value.kind = Put) {
+                    users := [users EXCEPT
+                               !.isRight = /\ @
+                                           /\ version >= users.known[self][key] + (IF isPut THEN 1 ELSE 0)
+                                           /\ version <= users.puts[key]
+                                           /\ ~(isPut /\ <<key, version>> \in users.made),
+                               !.known[self] = [known \in Keys |-> 0], !.told[key] = IF version > @ THEN version ELSE @,
+                               !.made = IF isPut THEN @ \cup {<<key, version>>} ELSE @];
+                  };
+                } else {
+                  goto hear;
                 };
-              } else {
-                goto hear;
               };
+            } or {
+              \* Read late via Timeout
+              if (~FALSE) {
+                await delays > 0;
+                await ~faultsEnded;
+                delays := delays - 1;
+              };
+              server := Other(server);
+              goto ask;
             };
           } or {
-            \* Read late via Timeout
-            if (~FALSE) {
-              await delays > 0;
-              delays := delays - 1;
-            };
-            server := Other(server);
-            goto ask;
+            await ~faultsEnded;
+            await delays > 0;
+            faultsEnded := TRUE;
+            goto hear;
           };
       };
   }

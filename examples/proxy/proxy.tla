@@ -130,6 +130,7 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
     told = {};
     crashes = NumBackends;
     mistakes = NumBackends * NumClients * Rounds;
+    faultsEnded = FALSE;
 
   fair process (proxy = Front)
   variables request; message; backend = 0; tried = {};
@@ -171,42 +172,50 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
           };
         relay:
           either {
-            \* Read network[Back] via ReliableLink
-            with (sender \in DOMAIN network[Back];
-                  queue = network[Back][sender];
-                  network2 = [network EXCEPT
-                               ![Back] = [other \in {known \in DOMAIN network[Back] :
-                                                      known # sender \/ Len(queue) > 1} |->
-                                           IF other = sender THEN Tail(queue) ELSE network[Back][other]]]) {
-              message := Head(queue);
-              if (message.by = backend /\ message.to = request.from /\ message.id = request.id) {
-                \* Write network[request.from] via ReliableLink
-                with (value = [ok |-> TRUE, id |-> message.id, by |-> backend]) {
-                  network := [network2 EXCEPT
-                               ![request.from] =
-                                 [other \in DOMAIN network2[request.from] \cup {Front} |->
-                                   IF other # Front THEN network2[request.from][other]
-                                   ELSE IF Front \in DOMAIN network2[request.from]
-                                   THEN Append(network2[request.from][other], value)
-                                   ELSE <<value>>]];
+            either {
+              \* Read network[Back] via ReliableLink
+              with (sender \in DOMAIN network[Back];
+                    queue = network[Back][sender];
+                    network2 = [network EXCEPT
+                                 ![Back] = [other \in {known \in DOMAIN network[Back] :
+                                                        known # sender \/ Len(queue) > 1} |->
+                                             IF other = sender THEN Tail(queue) ELSE network[Back][other]]]) {
+                message := Head(queue);
+                if (message.by = backend /\ message.to = request.from /\ message.id = request.id) {
+                  \* Write network[request.from] via ReliableLink
+                  with (value = [ok |-> TRUE, id |-> message.id, by |-> backend]) {
+                    network := [network2 EXCEPT
+                                 ![request.from] =
+                                   [other \in DOMAIN network2[request.from] \cup {Front} |->
+                                     IF other # Front THEN network2[request.from][other]
+                                     ELSE IF Front \in DOMAIN network2[request.from]
+                                     THEN Append(network2[request.from][other], value)
+                                     ELSE <<value>>]];
+                  };
+                } else {
+                  network := network2;
+                  goto relay;
                 };
-              } else {
-                network := network2;
-                goto relay;
               };
+            } or {
+              \* Read suspected[backend] via FailureDetector
+              with (branch \in 1..2) {
+                await branch = 2 => mistakes > 0;
+                await branch = 2 => ~faultsEnded;
+                with (suspectedRead \in {IF branch = 1 THEN crashed[backend] ELSE ~crashed[backend]}) {
+                  with (mistakes2 \in {IF branch = 1 THEN mistakes ELSE mistakes - 1}) {
+                    mistakes := mistakes2;
+                  };
+                  await suspectedRead;
+                };
+              };
+              goto forward;
             };
           } or {
-            \* Read suspected[backend] via FailureDetector
-            with (branch \in 1..2) {
-              await branch = 2 => mistakes > 0;
-              with (suspectedRead \in {IF branch = 1 THEN crashed[backend] ELSE ~crashed[backend]}) {
-                with (mistakes2 \in {IF branch = 1 THEN mistakes ELSE mistakes - 1}) {
-                  mistakes := mistakes2;
-                };
-                await suspectedRead;
-              };
-            };
-            goto forward;
+            await ~faultsEnded;
+            await mistakes > 0;
+            faultsEnded := TRUE;
+            goto relay;
           };
       };
   }
@@ -217,36 +226,52 @@ Inboxes == {Front, Back} \cup Backends \cup Clients
     receive:
       while (TRUE) {
         either {
-          \* Read network[self] via ReliableLink
-          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] :=
-              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
-                IF other = sender THEN Tail(queue) ELSE network[self][other]];
-            work := Head(queue);
-          };
-        } or {
-          \* Read crashed[self] via Crash
-          await crashes > 0;
-          crashes := crashes - 1;
-          crashed[self] := TRUE;
-          goto Done;
-        };
-        answer:
           either {
-            \* Write network[Back] via ReliableLink
-            with (value = [id |-> work.id, to |-> work.from, by |-> self]) {
-              network[Back] :=
-                [other \in DOMAIN network[Back] \cup {self} |->
-                  IF other # self THEN network[Back][other]
-                  ELSE IF self \in DOMAIN network[Back] THEN Append(network[Back][other], value)
-                  ELSE <<value>>];
+            \* Read network[self] via ReliableLink
+            with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+              network[self] :=
+                [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                  IF other = sender THEN Tail(queue) ELSE network[self][other]];
+              work := Head(queue);
             };
           } or {
             \* Read crashed[self] via Crash
             await crashes > 0;
+            await ~faultsEnded;
             crashes := crashes - 1;
             crashed[self] := TRUE;
             goto Done;
+          };
+        } or {
+          await ~faultsEnded;
+          await crashes > 0;
+          faultsEnded := TRUE;
+          goto receive;
+        };
+        answer:
+          either {
+            either {
+              \* Write network[Back] via ReliableLink
+              with (value = [id |-> work.id, to |-> work.from, by |-> self]) {
+                network[Back] :=
+                  [other \in DOMAIN network[Back] \cup {self} |->
+                    IF other # self THEN network[Back][other]
+                    ELSE IF self \in DOMAIN network[Back] THEN Append(network[Back][other], value)
+                    ELSE <<value>>];
+              };
+            } or {
+              \* Read crashed[self] via Crash
+              await crashes > 0;
+              await ~faultsEnded;
+              crashes := crashes - 1;
+              crashed[self] := TRUE;
+              goto Done;
+            };
+          } or {
+            await ~faultsEnded;
+            await crashes > 0;
+            faultsEnded := TRUE;
+            goto answer;
           };
       };
   }

@@ -155,6 +155,7 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     wishes = Changes;
     down = FALSE;
     crashes = Crashes;
+    faultsEnded = FALSE;
 
   fair process (shopper \in Nodes)
   variables seen = {};
@@ -166,39 +167,46 @@ Then(states, replica) == IF replica = Now(states) THEN states ELSE Append(states
     shop:
       while (TRUE) {
         either {
-          \* Read wish via Requests
-          with (Choices = [kind : {Put, Drop}, item : Items]) {
-            await wishes > 0;
-            with (change \in Choices) {
-              wishes := wishes - 1;
-              if (change.kind = Put) {
-                \* Write cart[self] via AddWins
-                carts[self] :=
-                  Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \cup {change.item}));
-              } else {
-                \* Write cart[self] via AddWins
-                carts[self] :=
-                  Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \ {change.item}));
+          either {
+            \* Read wish via Requests
+            with (Choices = [kind : {Put, Drop}, item : Items]) {
+              await wishes > 0;
+              with (change \in Choices) {
+                wishes := wishes - 1;
+                if (change.kind = Put) {
+                  \* Write cart[self] via AddWins
+                  carts[self] :=
+                    Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \cup {change.item}));
+                } else {
+                  \* Write cart[self] via AddWins
+                  carts[self] :=
+                    Then(carts[self], Changed(Now(carts[self]), self, Content(Now(carts[self])) \ {change.item}));
+                };
+                seen := Content(Now(carts[self]));
+                \* Write screen[self] via Screen
+                screens[self] := seen;
+                \* Read your writes: a user sees their own change immediately.
+                assert (change.item \in seen) = (change.kind = Put);
               };
-              seen := Content(Now(carts[self]));
-              \* Write screen[self] via Screen
-              screens[self] := seen;
-              \* Read your writes: a user sees their own change immediately.
-              assert (change.item \in seen) = (change.kind = Put);
             };
+          } or {
+            await Content(Now(carts[self])) # seen;
+            seen := Content(Now(carts[self]));
+            \* Write screen[self] via Screen
+            screens[self] := seen;
+          } or {
+            \* Read crash via Crash
+            await crashes > 0;
+            await ~faultsEnded;
+            crashes := crashes - 1;
+            down := TRUE;
+            seen := {};
+            goto start;
           };
         } or {
-          await Content(Now(carts[self])) # seen;
-          seen := Content(Now(carts[self]));
-          \* Write screen[self] via Screen
-          screens[self] := seen;
-        } or {
-          \* Read crash via Crash
+          await ~faultsEnded;
           await crashes > 0;
-          crashes := crashes - 1;
-          down := TRUE;
-          seen := {};
-          goto start;
+          faultsEnded := TRUE;
         };
       };
   }

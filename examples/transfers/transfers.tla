@@ -109,6 +109,7 @@ Orders(b) == [to : Branches \ {b}, amount : Amounts]
     wishes = Payments;
     down = FALSE;
     crashes = Crashes;
+    faultsEnded = FALSE;
 
   fair process (branch2 \in Branches)
   variables payment = Nothing;
@@ -116,50 +117,57 @@ Orders(b) == [to : Branches \ {b}, amount : Amounts]
     serve:
       while (TRUE) {
         either {
-          await payment = Nothing;
-          \* Read wish via Requests
-          with (Choices = Orders(self)) {
-            await wishes > 0;
-            with (request \in Choices) {
-              wishes := wishes - 1;
-              payment := request;
+          either {
+            await payment = Nothing;
+            \* Read wish via Requests
+            with (Choices = Orders(self)) {
+              await wishes > 0;
+              with (request \in Choices) {
+                wishes := wishes - 1;
+                payment := request;
+              };
             };
-          };
-        } or {
-          await payment # Nothing /\ payment.amount <= accounts[self].balance;
-          with (after = [accounts[self] EXCEPT !.balance = @ - payment.amount, !.paid = @ + 1]) {
-            accounts[self] := after;
-            \* Write statement[self] via Told
-            statements[self] := after;
-          };
-          \* Write network[payment.to] via DurableLink
-          with (value = [from |-> self, amount |-> payment.amount]) {
-            network[payment.to] :=
-              [other \in DOMAIN network[payment.to] \cup {self} |->
-                IF other # self THEN network[payment.to][other]
-                ELSE IF self \in DOMAIN network[payment.to] THEN Append(network[payment.to][other], value)
-                ELSE <<value>>];
-          };
-          payment := Nothing;
-        } or {
-          \* Read network[self] via DurableLink
-          with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
-            network[self] :=
-              [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
-                IF other = sender THEN Tail(queue) ELSE network[self][other]];
-            with (message = Head(queue);
-                  after = [accounts[self] EXCEPT !.balance = @ + message.amount, !.received = @ + 1]) {
+          } or {
+            await payment # Nothing /\ payment.amount <= accounts[self].balance;
+            with (after = [accounts[self] EXCEPT !.balance = @ - payment.amount, !.paid = @ + 1]) {
               accounts[self] := after;
               \* Write statement[self] via Told
               statements[self] := after;
             };
+            \* Write network[payment.to] via DurableLink
+            with (value = [from |-> self, amount |-> payment.amount]) {
+              network[payment.to] :=
+                [other \in DOMAIN network[payment.to] \cup {self} |->
+                  IF other # self THEN network[payment.to][other]
+                  ELSE IF self \in DOMAIN network[payment.to] THEN Append(network[payment.to][other], value)
+                  ELSE <<value>>];
+            };
+            payment := Nothing;
+          } or {
+            \* Read network[self] via DurableLink
+            with (sender \in DOMAIN network[self]; queue = network[self][sender]) {
+              network[self] :=
+                [other \in {known \in DOMAIN network[self] : known # sender \/ Len(queue) > 1} |->
+                  IF other = sender THEN Tail(queue) ELSE network[self][other]];
+              with (message = Head(queue);
+                    after = [accounts[self] EXCEPT !.balance = @ + message.amount, !.received = @ + 1]) {
+                accounts[self] := after;
+                \* Write statement[self] via Told
+                statements[self] := after;
+              };
+            };
+          } or {
+            \* Read crash via Crash
+            await crashes > 0;
+            await ~faultsEnded;
+            crashes := crashes - 1;
+            down := TRUE;
+            payment := Nothing;
           };
         } or {
-          \* Read crash via Crash
+          await ~faultsEnded;
           await crashes > 0;
-          crashes := crashes - 1;
-          down := TRUE;
-          payment := Nothing;
+          faultsEnded := TRUE;
         };
       };
   }

@@ -328,7 +328,12 @@ mod model {
                             let condition = self.constants.node_of(self.id)?
                                 == self.constants.sender(self.state.broadcast)?
                                 && !self.state.started;
-                            section.wait_for(condition)?;
+                            section
+                                .guard(
+                                    condition,
+                                    "NodeOf(self) = Sender(broadcast) /\\ ~started",
+                                    "bracha.tla:68:17",
+                                )?;
                             self.state.started = true;
                             let wish = self.wish.read(section, &self.id)?;
                             self.said
@@ -339,14 +344,20 @@ mod model {
                                 )?;
                         }
                         1 => {
-                            section.wait_for(!self.state.echoed)?;
+                            section
+                                .guard(!self.state.echoed, "~echoed", "bracha.tla:72:17")?;
                             let heard = self
                                 .said
                                 .read(section, &(self.state.broadcast, INITIAL.clone()))?;
                             let condition = heard
                                 .get(&self.constants.sender(self.state.broadcast)?)
                                 .is_some();
-                            section.wait_for(condition)?;
+                            section
+                                .guard(
+                                    condition,
+                                    "Sender(broadcast) \\in DOMAIN heard",
+                                    "bracha.tla:74:19",
+                                )?;
                             self.state.echoed = true;
                             let value = heard
                                 .at(&self.constants.sender(self.state.broadcast)?)?
@@ -359,7 +370,8 @@ mod model {
                                 )?;
                         }
                         2 => {
-                            section.wait_for(!self.state.ready)?;
+                            section
+                                .guard(!self.state.ready, "~ready", "bracha.tla:79:17")?;
                             let said = self
                                 .said
                                 .read(section, &(self.state.broadcast, ECHO.clone()))?;
@@ -376,7 +388,8 @@ mod model {
                                 )?;
                         }
                         3 => {
-                            section.wait_for(!self.state.ready)?;
+                            section
+                                .guard(!self.state.ready, "~ready", "bracha.tla:85:17")?;
                             let said = self
                                 .said
                                 .read(section, &(self.state.broadcast, READY.clone()))?;
@@ -395,7 +408,8 @@ mod model {
                                 )?;
                         }
                         _ => {
-                            section.wait_for(self.state.ready)?;
+                            section
+                                .guard(self.state.ready, "ready", "bracha.tla:92:17")?;
                             let said = self
                                 .said
                                 .read(section, &(self.state.broadcast, READY.clone()))?;
@@ -890,6 +904,43 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::SignedLink
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        said: rt::Shared<
+            rt::Function<i64, rt::Function<rt::Str, rt::Function<i64, rt::Str>>>,
+        >,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let said = rt::wiring::initial_value(
+                "Bracha",
+                "said",
+                || rt::function(
+                    &constants.broadcasts()?,
+                    |
+                        broadcast,
+                    | -> rt::Eval<rt::Function<rt::Str, rt::Function<i64, rt::Str>>> {
+                        rt::function(
+                            &rt::Set::<
+                                rt::Str,
+                            >::from([INITIAL.clone(), ECHO.clone(), READY.clone()]),
+                            |kind| -> rt::Eval<rt::Function<i64, rt::Str>> {
+                                rt::function(
+                                    &constants.liars,
+                                    |liar| Ok(rt::Str::literal("")),
+                                )
+                            },
+                        )
+                    },
+                ),
+            )?;
+            Ok(Self {
+                said: rt::Shared::new(said),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Bracha";
         fn checked() -> Option<Constants> {
@@ -918,7 +969,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.members()?).iter().cloned() {
                 if let Some(mut process) = node.process("member", &id) {
                     let member_broadcast_0: i64 = process

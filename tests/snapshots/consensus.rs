@@ -530,7 +530,12 @@ mod model {
                     2 => self.current_term_has_leader(section),
                     3 => self.serve_branch_4(section),
                     4 => {
-                        section.wait_for(self.state.told < self.state.length)?;
+                        section
+                            .guard(
+                                self.state.told < self.state.length,
+                                "told < length",
+                                "consensus.tla:192:17",
+                            )?;
                         self.state.told = rt::add(self.state.told, 1)?;
                         let value = Decision {
                             place: self.state.told,
@@ -670,9 +675,14 @@ mod model {
                 let condition = !self
                     .constants
                     .leads(self.id, self.state.term, self.state.origin)?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "~Leads(self, term, origin)",
+                        "consensus.tla:171:17",
+                    )?;
                 let election = self.election.read(section, &())?;
-                section.wait_for(election)?;
+                section.guard(election, "election", "consensus.tla:172:17")?;
                 self.election.write(section, &(), true)?;
                 self.join(section, self.constants.next_term(self.state.term, self.id)?)?;
                 self.state.promised = rt::Set::<i64>::from([self.id]);
@@ -699,7 +709,12 @@ mod model {
             ) -> rt::Step<Label> {
                 let condition = self.state.term > 0
                     && self.state.origin == self.state.term;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "term > 0 /\\ origin = term",
+                        "consensus.tla:179:17",
+                    )?;
                 let command = self.ask.read(section, &())?;
                 if self.constants.owner(self.state.term)? == self.id {
                     self.add(section, &command)?;
@@ -722,9 +737,14 @@ mod model {
                 let condition = self
                     .constants
                     .leads(self.id, self.state.term, self.state.origin)?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "Leads(self, term, origin)",
+                        "consensus.tla:188:17",
+                    )?;
                 let heartbeat = self.heartbeat.read(section, &())?;
-                section.wait_for(heartbeat)?;
+                section.guard(heartbeat, "heartbeat", "consensus.tla:189:17")?;
                 let value = rt::function(
                     &rt::difference(
                         self.servers.try_get()?,
@@ -743,7 +763,7 @@ mod model {
             /// A branch of `serve`, consensus.tla:195
             fn serve_branch_6(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.wait_for(crash)?;
+                section.guard(crash, "crash", "consensus.tla:196:17")?;
                 self.state.promised = rt::Set::<i64>::new();
                 self.state.held = rt::function(self.servers.try_get()?, |s| Ok(0))?;
                 self.state.length = 0;
@@ -1531,6 +1551,33 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Post
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        network: rt::Shared<rt::Function<i64, rt::Set<Message>>>,
+        agreement: rt::Shared<Said>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let network = rt::wiring::initial_value(
+                "Consensus",
+                "network",
+                || rt::function(
+                    &constants.servers()?,
+                    |server| Ok(rt::Set::<Message>::new()),
+                ),
+            )?;
+            let agreement = Said {
+                asked: rt::Set::<Command>::new(),
+                decided: rt::Set::<Decision>::new(),
+            };
+            Ok(Self {
+                network: rt::Shared::new(network),
+                agreement: rt::Shared::new(agreement),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Consensus";
         const PLACEHOLDERS: &'static [&'static str] = &["Commands"];
@@ -1557,7 +1604,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.servers()?).iter().cloned() {
                 if let Some(mut process) = node.process("server", &id) {
                     let parameters = ServerParameters {

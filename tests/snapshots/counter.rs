@@ -590,7 +590,12 @@ mod model {
                             votes,
                             labels,
                         };
-                        section.wait_for(now != self.state.seen)?;
+                        section
+                            .guard(
+                                now != self.state.seen,
+                                "now # seen",
+                                "counter.tla:157:19",
+                            )?;
                         self.state.seen = now.clone();
                         self.screen.write(section, &self.id, now.clone())?;
                     }
@@ -733,7 +738,12 @@ mod model {
                                 &self.constants.now(looks.at(&me)?)?,
                                 looks.at(&other)?.at(at)?,
                             )?;
-                        section.wait_for(after != self.constants.now(looks.at(&me)?)?)?;
+                        section
+                            .guard(
+                                after != self.constants.now(looks.at(&me)?)?,
+                                "after # Now(looks[me])",
+                                "counter.tla:195:21",
+                            )?;
                         let value = {
                             let mut changed = looks.clone();
                             *changed.at_mut(&me)? = rt::append(looks.at(&me)?, &after);
@@ -751,7 +761,12 @@ mod model {
                                 &self.constants.now2(votes.at(&me)?)?,
                                 votes.at(&other)?.at(at)?,
                             )?;
-                        section.wait_for(after != self.constants.now2(votes.at(&me)?)?)?;
+                        section
+                            .guard(
+                                after != self.constants.now2(votes.at(&me)?)?,
+                                "after # Now(votes[me])",
+                                "counter.tla:201:21",
+                            )?;
                         let value = {
                             let mut changed = votes.clone();
                             *changed.at_mut(&me)? = rt::append(votes.at(&me)?, &after);
@@ -770,7 +785,11 @@ mod model {
                                 labels.at(&other)?.at(at)?,
                             )?;
                         section
-                            .wait_for(after != self.constants.now3(labels.at(&me)?)?)?;
+                            .guard(
+                                after != self.constants.now3(labels.at(&me)?)?,
+                                "after # Now(labels[me])",
+                                "counter.tla:207:21",
+                            )?;
                         let value = {
                             let mut changed = labels.clone();
                             *changed.at_mut(&me)? = rt::append(labels.at(&me)?, &after);

@@ -566,28 +566,30 @@ mod model {
         }
     }
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         done: rt::Shared<rt::Function<i64, rt::Seq<i64>>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self { done: all.done.clone() });
-            }
-            let done = rt::function(
-                &constants.consumers()?,
-                |consumer| Ok(rt::Seq::<i64>::new()),
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let done = rt::wiring::initial_value(
+                "Queue",
+                "done",
+                || rt::function(
+                    &constants.consumers()?,
+                    |consumer| Ok(rt::Seq::<i64>::new()),
+                ),
             )?;
             Ok(Self {
                 done: rt::Shared::new(done),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -598,6 +600,7 @@ mod model {
                         .parameter("network")
                         .over("network")
                         .at(&id)
+                        .inboxes::<rt::Set<i64>>(|| Ok(constants.nodes()?))
                         .link::<i64, Request>(rt::wiring::Delivery::Reliable)?,
                 };
                 process.spawn(Supplier::new(id, constants, parameters)?);
@@ -609,6 +612,7 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.nodes()?))
                             .link::<i64, Request>(rt::wiring::Delivery::Reliable)?,
                         done: process
                             .parameter("done")
@@ -650,9 +654,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let values = InitialValues::new(constants)?;
+            values.wire(constants, node)
         }
     }
 }

@@ -477,7 +477,6 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
             let id: i64 = SERVER;
             if let Some(mut process) = node.process("server", &id) {
                 let parameters = EchoerParameters {
@@ -485,6 +484,14 @@ mod model {
                         .parameter("network")
                         .over("network")
                         .at(&id)
+                        .inboxes::<
+                            rt::Set<i64>,
+                        >(|| Ok(
+                            rt::union(
+                                &rt::Set::<i64>::from([SERVER]),
+                                &constants.callers()?,
+                            ),
+                        ))
                         .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
                 };
                 process.spawn(Echoer::new(id, constants, parameters)?);
@@ -496,6 +503,14 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<
+                                rt::Set<i64>,
+                            >(|| Ok(
+                                rt::union(
+                                    &rt::Set::<i64>::from([SERVER]),
+                                    &constants.callers()?,
+                                ),
+                            ))
                             .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
                     };
                     process.spawn(Caller::new(id, constants, parameters)?);

@@ -296,7 +296,7 @@ mod model {
                     }
                     _ => {
                         let tick = self.tick.read(section, &())?;
-                        section.wait_for(tick)?;
+                        section.guard(tick, "tick", "growset.tla:98:17")?;
                         let value = rt::function(
                             &rt::difference(
                                 self.replicas.try_get()?,
@@ -748,6 +748,50 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Requests
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        news: rt::Shared<rt::Function<i64, rt::Set<rt::Set<rt::Str>>>>,
+        requests: rt::Shared<rt::Function<i64, RequestsRecord>>,
+        answers: rt::Shared<rt::Function<i64, rt::Set<rt::Str>>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let news = rt::wiring::initial_value(
+                "GrowSet",
+                "news",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| Ok(rt::Set::<rt::Set<rt::Str>>::new()),
+                ),
+            )?;
+            let requests = rt::wiring::initial_value(
+                "GrowSet",
+                "requests",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| Ok(RequestsRecord {
+                        left: constants.additions,
+                        added: rt::Set::<rt::Str>::new(),
+                    }),
+                ),
+            )?;
+            let answers = rt::wiring::initial_value(
+                "GrowSet",
+                "answers",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| Ok(rt::Set::<rt::Str>::new()),
+                ),
+            )?;
+            Ok(Self {
+                news: rt::Shared::new(news),
+                requests: rt::Shared::new(requests),
+                answers: rt::Shared::new(answers),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "GrowSet";
         fn checked() -> Option<Constants> {
@@ -773,7 +817,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.replicas()?).iter().cloned() {
                 if let Some(mut process) = node.process("replica", &id) {
                     let parameters = ReplicaParameters {

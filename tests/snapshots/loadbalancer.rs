@@ -319,7 +319,7 @@ mod model {
             fn balance(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let server = section.pick(self.servers.try_get()?)?;
                 let dead = self.dead.read(section, &server)?;
-                section.wait_for(!dead)?;
+                section.guard(!dead, "~dead[server]", "loadbalancer.tla:62:17")?;
                 let questions = self.questions.read(section, &self.id)?;
                 self.questions.write(section, &server, questions)?;
                 Ok(Label::Balance)
@@ -625,7 +625,7 @@ mod model {
                     }
                     _ => {
                         let late = self.late.read(section, &())?;
-                        section.wait_for(late)?;
+                        section.guard(late, "late", "loadbalancer.tla:121:23")?;
                         self.state.tries = rt::subtract(self.state.tries, 1)?;
                         self.state.source = BALANCER;
                         Ok(Label::Check)
@@ -1459,25 +1459,64 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Disk
     for rt::wiring::Erased<I, R, W> {}
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        files: rt::Shared<rt::Function<rt::Str, rt::Set<File>>>,
+        dead: rt::Shared<rt::Function<i64, bool>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let files = rt::wiring::initial_value(
+                "LoadBalancer",
+                "files",
+                || rt::function(
+                    &rt::Set::<rt::Str>::from([rt::Str::literal("file")]),
+                    |file| Ok(
+                        rt::Set::<
+                            File,
+                        >::from([
+                            constants.old(),
+                            constants.new(),
+                            constants.no_such_file(),
+                        ]),
+                    ),
+                ),
+            )?;
+            let dead = rt::wiring::initial_value(
+                "LoadBalancer",
+                "dead",
+                || rt::function(&constants.servers()?, |server| Ok(false)),
+            )?;
+            Ok(Self {
+                files: rt::Shared::new(files),
+                dead: rt::Shared::new(dead),
+            })
+        }
+    }
+
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         dead: rt::Shared<rt::Function<i64, bool>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self { dead: all.dead.clone() });
-            }
-            let dead = rt::function(&constants.servers()?, |server| Ok(false))?;
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let dead = rt::wiring::initial_value(
+                "LoadBalancer",
+                "dead",
+                || rt::function(&constants.servers()?, |server| Ok(false)),
+            )?;
             Ok(Self {
                 dead: rt::Shared::new(dead),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
+            variables: Option<MacroVariables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -1489,6 +1528,14 @@ mod model {
                         .bound_as("balance_questions")
                         .over("questions")
                         .at(&id)
+                        .inboxes::<
+                            rt::Set<i64>,
+                        >(|| Ok(
+                            rt::union(
+                                &constants.servers()?,
+                                &rt::Set::<i64>::from([BALANCER]),
+                            ),
+                        ))
                         .link::<i64, Question>(rt::wiring::Delivery::Relaxed)?,
                     dead: process
                         .parameter("dead")
@@ -1506,12 +1553,21 @@ mod model {
                             .bound_as("server_questions")
                             .over("questions")
                             .at(&id)
+                            .inboxes::<
+                                rt::Set<i64>,
+                            >(|| Ok(
+                                rt::union(
+                                    &constants.servers()?,
+                                    &rt::Set::<i64>::from([BALANCER]),
+                                ),
+                            ))
                             .link::<i64, Question>(rt::wiring::Delivery::Relaxed)?,
                         answers: process
                             .parameter("answers")
                             .bound_as("server_answers")
                             .over("answers")
                             .nowhere()
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.clients()?))
                             .link::<i64, Answer>(rt::wiring::Delivery::Relaxed)?,
                         files: process
                             .parameter("files")
@@ -1536,12 +1592,21 @@ mod model {
                             .bound_as("client_questions")
                             .over("questions")
                             .nowhere()
+                            .inboxes::<
+                                rt::Set<i64>,
+                            >(|| Ok(
+                                rt::union(
+                                    &constants.servers()?,
+                                    &rt::Set::<i64>::from([BALANCER]),
+                                ),
+                            ))
                             .link::<i64, Question>(rt::wiring::Delivery::Relaxed)?,
                         answers: process
                             .parameter("answers")
                             .bound_as("client_answers")
                             .over("answers")
                             .at(&id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.clients()?))
                             .link::<i64, Answer>(rt::wiring::Delivery::Relaxed)?,
                         wish: process
                             .parameter("wish")
@@ -1562,6 +1627,7 @@ mod model {
 
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "LoadBalancer";
+        const OPAQUE_SETS: &'static [rt::wiring::SetDescription] = &[Parts::SET];
         fn checked() -> Option<Constants> {
             Some(Constants::for_production(2, 1, 2))
         }
@@ -1587,9 +1653,17 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
+            let values = match &variables {
+                Some(all) => {
+                    InitialValues {
+                        dead: all.dead.clone(),
+                    }
+                }
+                None => InitialValues::new(constants)?,
+            };
+            values.wire(variables, constants, node)
         }
     }
 }

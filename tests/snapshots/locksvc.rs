@@ -611,34 +611,34 @@ mod model {
         }
     }
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         holding: rt::Shared<rt::Function<i64, bool>>,
         rounds: rt::OwnVariable<i64, i64>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self {
-                    holding: all.holding.clone(),
-                    rounds: all.rounds.clone(),
-                });
-            }
-            let holding = rt::function(&constants.clients()?, |client| Ok(false))?;
-            let rounds = rt::OwnVariable::new(
-                &constants.clients()?,
-                |id: i64| Ok(ROUNDS),
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let holding = rt::wiring::initial_value(
+                "LockService",
+                "holding",
+                || rt::function(&constants.clients()?, |client| Ok(false)),
+            )?;
+            let rounds = rt::wiring::initial_value(
+                "LockService",
+                "rounds",
+                || rt::OwnVariable::new(&constants.clients()?, |id: i64| Ok(ROUNDS)),
             )?;
             Ok(Self {
                 holding: rt::Shared::new(holding),
                 rounds,
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -649,7 +649,8 @@ mod model {
                         .parameter("network")
                         .over("network")
                         .at(&id)
-                        .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
+                        .inboxes::<rt::Set<i64>>(|| Ok(constants.nodes()?))
+                        .bounded_link::<i64, Message>(|| Ok(2))?,
                 };
                 process.spawn(LockServer::new(id, constants, parameters)?);
             }
@@ -660,7 +661,8 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
-                            .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.nodes()?))
+                            .bounded_link::<i64, Message>(|| Ok(2))?,
                         holding: process
                             .parameter("holding")
                             .over("holding")
@@ -704,9 +706,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let values = InitialValues::new(constants)?;
+            values.wire(constants, node)
         }
     }
 }

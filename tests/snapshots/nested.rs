@@ -255,7 +255,12 @@ mod model {
                     signatures.at(&other)?,
                     signatures.at(&rt::negate(self.id)?)?,
                 );
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "~(signatures[other] \\subseteq signatures[-self])",
+                        "nested.tla:62:17",
+                    )?;
                 let value = {
                     let mut changed = signatures.clone();
                     *changed.at_mut(&rt::negate(self.id)?)? = rt::union(
@@ -553,6 +558,27 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::GrowOnlySet
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        signatures: rt::Shared<rt::Function<i64, rt::Set<rt::Str>>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let signatures = rt::wiring::initial_value(
+                "Petition",
+                "signatures",
+                || rt::function(
+                    &constants.desks()?,
+                    |desk| Ok(rt::Set::<rt::Str>::new()),
+                ),
+            )?;
+            Ok(Self {
+                signatures: rt::Shared::new(signatures),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Petition";
         fn checked() -> Option<Constants> {
@@ -578,7 +604,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.desks()?).iter().cloned() {
                 if let Some(mut process) = node.process("desk", &id) {
                     let parameters = DeskParameters {

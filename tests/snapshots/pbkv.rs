@@ -592,7 +592,7 @@ mod model {
             /// A branch of `serve`, pbkv.tla:170
             fn serve_branch_1(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let condition = self.state.role != Role::Backup && !self.state.waits;
-                section.wait_for(condition)?;
+                section.guard(condition, "role # Backup /\\ ~waits", "pbkv.tla:171:17")?;
                 let wanted = self.requests.read(section, &self.id)?;
                 let entries = self.entries.read(section, &self.id)?;
                 let answers = self.answers.read(section, &self.id)?;
@@ -707,9 +707,9 @@ mod model {
             /// A branch of `serve`, pbkv.tla:216
             fn serve_branch_3(&mut self, section: &mut rt::Section) -> rt::Step<()> {
                 let condition = self.state.role != Role::Alone && !self.state.asked;
-                section.wait_for(condition)?;
+                section.guard(condition, "role # Alone /\\ ~asked", "pbkv.tla:217:17")?;
                 let dead = self.dead.read(section, &self.constants.other(self.id)?)?;
-                section.wait_for(dead)?;
+                section.guard(dead, "dead[Other(self)]", "pbkv.tla:218:17")?;
                 self.state.asked = true;
                 let value = Message::Ask {
                     from: self.id,
@@ -721,9 +721,14 @@ mod model {
 
             /// A branch of `serve`, pbkv.tla:221
             fn serve_branch_4(&mut self, section: &mut rt::Section) -> rt::Step<()> {
-                section.wait_for(self.state.role == Role::Alone)?;
+                section
+                    .guard(
+                        self.state.role == Role::Alone,
+                        "role = Alone",
+                        "pbkv.tla:222:17",
+                    )?;
                 let dead = self.dead.read(section, &self.constants.other(self.id)?)?;
-                section.wait_for(!dead)?;
+                section.guard(!dead, "~dead[Other(self)]", "pbkv.tla:223:17")?;
                 self.state.role = Role::Primary;
                 self.state.epoch = rt::add(self.state.epoch, 1)?;
                 self.state.asked = false;
@@ -997,7 +1002,7 @@ mod model {
                     }
                     _ => {
                         let late = self.late.read(section, &())?;
-                        section.wait_for(late)?;
+                        section.guard(late, "late", "pbkv.tla:278:19")?;
                         self.state.server = self.constants.other(self.state.server)?;
                         Ok(Label::Ask)
                     }
@@ -1877,7 +1882,88 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Wish
     for rt::wiring::Erased<I, R, W> {}
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        requests: rt::Shared<rt::Function<i64, rt::Set<Request>>>,
+        answers: rt::Shared<rt::Function<i64, rt::Set<Reply>>>,
+        entries: rt::Shared<rt::Function<i64, rt::Function<rt::Str, Entry>>>,
+        answered: rt::Shared<rt::Function<i64, rt::Function<i64, Reply>>>,
+        down: rt::Shared<rt::Function<i64, bool>>,
+        users: rt::Shared<Users>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let requests = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "requests",
+                || rt::function(
+                    &constants.servers(),
+                    |server| Ok(rt::Set::<Request>::new()),
+                ),
+            )?;
+            let answers = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "answers",
+                || rt::function(
+                    &constants.clients()?,
+                    |client| Ok(rt::Set::<Reply>::new()),
+                ),
+            )?;
+            let entries = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "entries",
+                || rt::function(
+                    &constants.servers(),
+                    |server| -> rt::Eval<rt::Function<rt::Str, Entry>> {
+                        constants.no_entries()
+                    },
+                ),
+            )?;
+            let answered = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "answered",
+                || rt::function(
+                    &constants.servers(),
+                    |server| -> rt::Eval<rt::Function<i64, Reply>> {
+                        constants.unanswered()
+                    },
+                ),
+            )?;
+            let down = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "down",
+                || rt::function(&constants.servers(), |server| Ok(false)),
+            )?;
+            let users = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "users",
+                || Ok(Users {
+                    wishes: constants.commands,
+                    puts: rt::function(&constants.keys, |key| Ok(0))?,
+                    told: rt::function(&constants.keys, |key| Ok(0))?,
+                    known: rt::function(
+                        &constants.clients()?,
+                        |client| -> rt::Eval<rt::Function<rt::Str, i64>> {
+                            rt::function(&constants.keys, |key| Ok(0))
+                        },
+                    )?,
+                    made: rt::Set::<(rt::Str, i64)>::new(),
+                    is_right: true,
+                }),
+            )?;
+            Ok(Self {
+                requests: rt::Shared::new(requests),
+                answers: rt::Shared::new(answers),
+                entries: rt::Shared::new(entries),
+                answered: rt::Shared::new(answered),
+                down: rt::Shared::new(down),
+                users: rt::Shared::new(users),
+            })
+        }
+    }
+
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         entries: rt::Shared<rt::Function<i64, rt::Function<rt::Str, Entry>>>,
         answered: rt::Shared<rt::Function<i64, rt::Function<i64, Reply>>>,
@@ -1885,35 +1971,44 @@ mod model {
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self {
-                    entries: all.entries.clone(),
-                    answered: all.answered.clone(),
-                    down: all.down.clone(),
-                });
-            }
-            let entries = rt::function(
-                &constants.servers(),
-                |server| -> rt::Eval<rt::Function<rt::Str, Entry>> {
-                    constants.no_entries()
-                },
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let entries = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "entries",
+                || rt::function(
+                    &constants.servers(),
+                    |server| -> rt::Eval<rt::Function<rt::Str, Entry>> {
+                        constants.no_entries()
+                    },
+                ),
             )?;
-            let answered = rt::function(
-                &constants.servers(),
-                |server| -> rt::Eval<rt::Function<i64, Reply>> { constants.unanswered() },
+            let answered = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "answered",
+                || rt::function(
+                    &constants.servers(),
+                    |server| -> rt::Eval<rt::Function<i64, Reply>> {
+                        constants.unanswered()
+                    },
+                ),
             )?;
-            let down = rt::function(&constants.servers(), |server| Ok(false))?;
+            let down = rt::wiring::initial_value(
+                "PrimaryBackup",
+                "down",
+                || rt::function(&constants.servers(), |server| Ok(false)),
+            )?;
             Ok(Self {
                 entries: rt::Shared::new(entries),
                 answered: rt::Shared::new(answered),
                 down: rt::Shared::new(down),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
+            variables: Option<MacroVariables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -1924,6 +2019,14 @@ mod model {
                         .parameter("network")
                         .over("network")
                         .at(&id)
+                        .inboxes::<
+                            rt::Set<i64>,
+                        >(|| Ok(
+                            rt::union(
+                                &rt::Set::<i64>::from([WITNESS]),
+                                &constants.servers(),
+                            ),
+                        ))
                         .link::<i64, Message>(rt::wiring::Delivery::Durable)?,
                 };
                 process.spawn_durable(Judge::new(id, constants, parameters)?)?;
@@ -1935,6 +2038,14 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<
+                                rt::Set<i64>,
+                            >(|| Ok(
+                                rt::union(
+                                    &rt::Set::<i64>::from([WITNESS]),
+                                    &constants.servers(),
+                                ),
+                            ))
                             .link::<i64, Message>(rt::wiring::Delivery::Durable)?,
                         requests: process
                             .parameter("requests")
@@ -2077,9 +2188,19 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
+            let values = match &variables {
+                Some(all) => {
+                    InitialValues {
+                        entries: all.entries.clone(),
+                        answered: all.answered.clone(),
+                        down: all.down.clone(),
+                    }
+                }
+                None => InitialValues::new(constants)?,
+            };
+            values.wire(variables, constants, node)
         }
     }
 }

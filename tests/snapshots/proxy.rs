@@ -335,7 +335,8 @@ mod model {
                         let suspected = self
                             .suspected
                             .read(section, &self.state.backend)?;
-                        section.wait_for(suspected)?;
+                        section
+                            .guard(suspected, "suspected[backend]", "proxy.tla:61:19")?;
                         Ok(Label::Forward)
                     }
                 }
@@ -435,7 +436,7 @@ mod model {
                     }
                     _ => {
                         let crashed = self.crashed.read(section, &self.id)?;
-                        section.wait_for(crashed)?;
+                        section.guard(crashed, "crashed[self]", "proxy.tla:75:17")?;
                         Ok(Label::Done)
                     }
                 }
@@ -462,7 +463,7 @@ mod model {
                     }
                     _ => {
                         let crashed = self.crashed.read(section, &self.id)?;
-                        section.wait_for(crashed)?;
+                        section.guard(crashed, "crashed[self]", "proxy.tla:83:19")?;
                         Ok(Label::Done)
                     }
                 }
@@ -1069,27 +1070,27 @@ mod model {
         }
     }
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         crashed: rt::Shared<rt::Function<i64, bool>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self {
-                    crashed: all.crashed.clone(),
-                });
-            }
-            let crashed = rt::function(&constants.backends()?, |backend| Ok(false))?;
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let crashed = rt::wiring::initial_value(
+                "Proxy",
+                "crashed",
+                || rt::function(&constants.backends()?, |backend| Ok(false)),
+            )?;
             Ok(Self {
                 crashed: rt::Shared::new(crashed),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -1101,6 +1102,7 @@ mod model {
                         .over("network")
                         .at(&FRONT)
                         .at(&BACK)
+                        .inboxes::<rt::Set<i64>>(|| Ok(constants.inboxes()?))
                         .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
                     suspected: process
                         .parameter("suspected")
@@ -1117,6 +1119,7 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&process_id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.inboxes()?))
                             .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
                         crashed: process
                             .parameter("crashed")
@@ -1140,6 +1143,7 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&process_id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.inboxes()?))
                             .link::<i64, Message>(rt::wiring::Delivery::Reliable)?,
                         told: process.parameter("told").over("told").replies()?,
                         rounds: client_rounds_0,
@@ -1178,9 +1182,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let values = InitialValues::new(constants)?;
+            values.wire(constants, node)
         }
     }
 }

@@ -4495,7 +4495,7 @@ mod model {
             //   await election;
             fn leave(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let election = self.election.read(section, &())?;
-                section.wait_for(election)?;
+                section.guard(election, "election", "raftkv.tla:1205:13")?;
                 Ok(Label::Done)
             }
 
@@ -4519,11 +4519,16 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(self.state.role != Role::Leader)?;
+                section
+                    .guard(
+                        self.state.role != Role::Leader,
+                        "role # Leader",
+                        "raftkv.tla:1045:17",
+                    )?;
                 let election = self.election.read(section, &())?;
-                section.wait_for(election)?;
+                section.guard(election, "election", "raftkv.tla:1046:17")?;
                 let promise = self.promise.read(section, &())?;
-                section.wait_for(promise)?;
+                section.guard(promise, "promise", "raftkv.tla:1047:17")?;
                 self.election.write(section, &(), true)?;
                 self.step_down(section)?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4551,9 +4556,14 @@ mod model {
             ///
             /// A branch of `serve`, raftkv.tla:1063
             fn check_quorum(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                section.wait_for(self.state.role == Role::Leader)?;
+                section
+                    .guard(
+                        self.state.role == Role::Leader,
+                        "role = Leader",
+                        "raftkv.tla:1065:17",
+                    )?;
                 let quorum = self.quorum.read(section, &())?;
-                section.wait_for(quorum)?;
+                section.guard(quorum, "quorum", "raftkv.tla:1066:17")?;
                 let configuration = self.configuration.read(section, &())?;
                 if self
                     .constants
@@ -4580,7 +4590,12 @@ mod model {
             ///
             /// A branch of `serve`, raftkv.tla:1073
             fn send_heartbeat(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                section.wait_for(self.state.role == Role::Leader)?;
+                section
+                    .guard(
+                        self.state.role == Role::Leader,
+                        "role = Leader",
+                        "raftkv.tla:1075:17",
+                    )?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -4615,7 +4630,8 @@ mod model {
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let leader = self.leader.read(section, &())?;
-                section.wait_for(leader == NOBODY)?;
+                section
+                    .guard(leader == NOBODY, "leader = Nobody", "raftkv.tla:1087:17")?;
                 let regular = self.heartbeat.read(section, &())?;
                 if regular {
                     let configuration = self.configuration.read(section, &())?;
@@ -4641,7 +4657,12 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(self.state.heir == NOBODY)?;
+                section
+                    .guard(
+                        self.state.heir == NOBODY,
+                        "heir = Nobody",
+                        "raftkv.tla:1095:17",
+                    )?;
                 let batch = rt::read_for_later(|| {
                     self.requests.read(section, &self.id)
                 })?;
@@ -4661,7 +4682,12 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(!self.state.fresh.is_empty())?;
+                section
+                    .guard(
+                        !self.state.fresh.is_empty(),
+                        "fresh # <<>>",
+                        "raftkv.tla:1106:17",
+                    )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let configuration = self.configuration.read(section, &())?;
@@ -4674,7 +4700,12 @@ mod model {
                         self.state.applied,
                         self.constants.max(self.state.first, configuration.index),
                     )?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "~IsHeldBack(snapshot, log, fresh, applied, Max(first, configuration.index))",
+                        "raftkv.tla:1107:17",
+                    )?;
                 self.heartbeat.write(section, &(), false)?;
                 let log = self.log.read(section, &())?;
                 let all = rt::concat(&log, &self.state.fresh);
@@ -4731,7 +4762,12 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(self.state.applied < self.state.commit)?;
+                section
+                    .guard(
+                        self.state.applied < self.state.commit,
+                        "applied < commit",
+                        "raftkv.tla:1122:17",
+                    )?;
                 let snapshot = self.snapshot.read(section, &())?;
                 let log = self.log.read(section, &())?;
                 let all: rt::Eval<rt::Seq<Entry>> = rt::deferred(|| Ok(
@@ -4861,7 +4897,12 @@ mod model {
                 &mut self,
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
-                section.wait_for(!self.state.reads.is_empty())?;
+                section
+                    .guard(
+                        !self.state.reads.is_empty(),
+                        "reads # <<>>",
+                        "raftkv.tla:1145:17",
+                    )?;
                 let read = rt::head(&self.state.reads)?;
                 let configuration = self.configuration.read(section, &())?;
                 let condition = if read.round == 0 {
@@ -4878,8 +4919,18 @@ mod model {
                             &configuration.voters,
                         )? >= read.round
                 };
-                section.wait_for(condition)?;
-                section.wait_for(self.state.applied >= read.from)?;
+                section
+                    .guard(
+                        condition,
+                        "IF read.round = 0 THEN TRUE ELSE ByQuorum((self :> round) @@ heard, configuration.voters) >= read.round",
+                        "raftkv.tla:1147:19",
+                    )?;
+                section
+                    .guard(
+                        self.state.applied >= read.from,
+                        "applied >= read.from",
+                        "raftkv.tla:1149:19",
+                    )?;
                 self.state.reads = rt::tail(&self.state.reads)?;
                 if read.origin == self.id {
                     let machine = self.machine.read(section, &())?;
@@ -4923,7 +4974,12 @@ mod model {
                 let log = self.log.read(section, &())?;
                 let condition = self.state.applied
                     <= self.constants.last(&snapshot, &log)?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "applied <= Last(snapshot, log)",
+                        "raftkv.tla:1161:17",
+                    )?;
                 let end: rt::Eval<i64> = rt::deferred(|| {
                     self.constants.end_at(&snapshot, &log, self.state.applied)
                 });
@@ -4933,7 +4989,12 @@ mod model {
                         end.clone()?,
                         self.constants.end_at(&snapshot, &log, snapshot.index)?,
                     )? > rt::divide(self.constants.keep_bytes, 64)?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "applied - snapshot.from > 2 * Keep \\/ end - EndAt(snapshot, log, snapshot.index) > KeepBytes \\div 64",
+                        "raftkv.tla:1163:19",
+                    )?;
                 let from = self
                     .constants
                     .max(
@@ -4991,7 +5052,12 @@ mod model {
                 let condition = !(self.state.role == Role::Leader)
                     || self.state.commit
                         >= self.constants.max(self.state.first, configuration.index);
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "role = Leader => commit >= Max(first, configuration.index)",
+                        "raftkv.tla:1174:17",
+                    )?;
                 let order = self.change.read(section, &())?;
                 if self.state.role == Role::Leader {
                     self.handle_order_2(section, &order)?;
@@ -5024,9 +5090,14 @@ mod model {
                 let condition = self.state.role == Role::Leader
                     && self.state.heir == NOBODY
                     && configuration.voters != rt::Set::<i64>::from([self.id]);
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "role = Leader /\\ heir = Nobody /\\ configuration.voters # {self}",
+                        "raftkv.tla:1184:17",
+                    )?;
                 let transfer = self.transfer.read(section, &())?;
-                section.wait_for(transfer)?;
+                section.guard(transfer, "transfer", "raftkv.tla:1185:17")?;
                 let to = self
                     .constants
                     .best(
@@ -5048,7 +5119,7 @@ mod model {
                 section: &mut rt::Section,
             ) -> rt::Step<Label> {
                 let crash = self.crash.read(section, &())?;
-                section.wait_for(crash)?;
+                section.guard(crash, "crash", "raftkv.tla:1189:17")?;
                 Ok(Label::Start)
             }
 
@@ -5057,7 +5128,7 @@ mod model {
             /// A branch of `serve`, raftkv.tla:1191
             fn lose_disk(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
                 let loss = self.loss.read(section, &())?;
-                section.wait_for(loss)?;
+                section.guard(loss, "loss", "raftkv.tla:1193:17")?;
                 if self.constants.wipes {
                     self.identity.write(section, &(), self.constants.no_identity())?;
                     self.term.write(section, &(), 0)?;
@@ -7414,7 +7485,7 @@ mod model {
                     }
                     _ => {
                         let patience = self.patience.read(section, &())?;
-                        section.wait_for(patience)?;
+                        section.guard(patience, "patience", "raftkv.tla:1250:19")?;
                         self.state.again = true;
                         let other = section
                             .pick(

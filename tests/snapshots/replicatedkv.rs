@@ -971,32 +971,66 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Told
     for rt::wiring::Erased<I, R, W> {}
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        told: rt::Shared<rt::Function<i64, rt::Seq<ToldRecord>>>,
+        entries: rt::Shared<rt::Function<i64, rt::Function<rt::Str, rt::Str>>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let told = rt::wiring::initial_value(
+                "ReplicatedStore",
+                "told",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| Ok(rt::Seq::<ToldRecord>::new()),
+                ),
+            )?;
+            let entries = rt::wiring::initial_value(
+                "ReplicatedStore",
+                "entries",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| -> rt::Eval<rt::Function<rt::Str, rt::Str>> {
+                        constants.no_entries()
+                    },
+                ),
+            )?;
+            Ok(Self {
+                told: rt::Shared::new(told),
+                entries: rt::Shared::new(entries),
+            })
+        }
+    }
+
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         entries: rt::Shared<rt::Function<i64, rt::Function<rt::Str, rt::Str>>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self {
-                    entries: all.entries.clone(),
-                });
-            }
-            let entries = rt::function(
-                &constants.replicas()?,
-                |replica| -> rt::Eval<rt::Function<rt::Str, rt::Str>> {
-                    constants.no_entries()
-                },
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let entries = rt::wiring::initial_value(
+                "ReplicatedStore",
+                "entries",
+                || rt::function(
+                    &constants.replicas()?,
+                    |replica| -> rt::Eval<rt::Function<rt::Str, rt::Str>> {
+                        constants.no_entries()
+                    },
+                ),
             )?;
             Ok(Self {
                 entries: rt::Shared::new(entries),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
+            variables: Option<MacroVariables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -1007,6 +1041,7 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.replicas()?))
                             .link::<i64, Message>(rt::wiring::Delivery::Durable)?,
                         others: process
                             .parameter("others")
@@ -1068,9 +1103,17 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
+            let values = match &variables {
+                Some(all) => {
+                    InitialValues {
+                        entries: all.entries.clone(),
+                    }
+                }
+                None => InitialValues::new(constants)?,
+            };
+            values.wire(variables, constants, node)
         }
     }
 }

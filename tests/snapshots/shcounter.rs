@@ -291,7 +291,12 @@ mod model {
 
             /// A branch of `serve`, shcounter.tla:80
             fn serve_branch_1(&mut self, section: &mut rt::Section) -> rt::Step<()> {
-                section.wait_for(self.state.promised == NOBODY)?;
+                section
+                    .guard(
+                        self.state.promised == NOBODY,
+                        "promised = Nobody",
+                        "shcounter.tla:81:17",
+                    )?;
                 if self.state.ticket == NOTHING {
                     let wish = self.wish.read(section, &())?;
                     self.state.ticket = wish.request_id;
@@ -876,25 +881,27 @@ mod model {
         }
     }
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         count: rt::Shared<rt::Function<i64, i64>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self { count: all.count.clone() });
-            }
-            let count = rt::function(&constants.nodes()?, |node| Ok(0))?;
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let count = rt::wiring::initial_value(
+                "SharedCounter",
+                "count",
+                || rt::function(&constants.nodes()?, |node| Ok(0)),
+            )?;
             Ok(Self {
                 count: rt::Shared::new(count),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -905,6 +912,7 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.nodes()?))
                             .link::<i64, Message>(rt::wiring::Delivery::Durable)?,
                         others: process
                             .parameter("others")
@@ -957,9 +965,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let values = InitialValues::new(constants)?;
+            values.wire(constants, node)
         }
     }
 }

@@ -421,7 +421,12 @@ mod model {
                     }
                     1 => {
                         let cart = self.cart.read(section, &self.id)?;
-                        section.wait_for(cart != self.state.seen)?;
+                        section
+                            .guard(
+                                cart != self.state.seen,
+                                "cart[self] # seen",
+                                "shopcart.tla:105:17",
+                            )?;
                         let cart = self.cart.read(section, &self.id)?;
                         self.state.seen = cart;
                         self.screen.write(section, &self.id, self.state.seen.clone())?;
@@ -429,7 +434,7 @@ mod model {
                     }
                     _ => {
                         let crash = self.crash.read(section, &())?;
-                        section.wait_for(crash)?;
+                        section.guard(crash, "crash", "shopcart.tla:109:17")?;
                         self.state.seen = rt::Set::<rt::Str>::new();
                         Ok(Label::Start)
                     }
@@ -531,7 +536,12 @@ mod model {
                     )?;
                 let condition = after
                     != self.constants.now(carts.at(rt::needed(&node)?)?)?;
-                section.wait_for(condition)?;
+                section
+                    .guard(
+                        condition,
+                        "after # Now(carts[node])",
+                        "shopcart.tla:143:17",
+                    )?;
                 let value = {
                     let mut changed = carts.clone();
                     *changed.at_mut(rt::needed(&node)?)? = rt::append(
@@ -937,6 +947,39 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Screen
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        carts: rt::Shared<rt::Function<i64, rt::Seq<Replica>>>,
+        screens: rt::Shared<rt::Function<i64, rt::Set<rt::Str>>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let carts = rt::wiring::initial_value(
+                "ShopCart",
+                "carts",
+                || rt::function(
+                    &constants.nodes()?,
+                    |node| -> rt::Eval<rt::Seq<Replica>> {
+                        Ok(rt::Seq::<Replica>::from([constants.empty()?]))
+                    },
+                ),
+            )?;
+            let screens = rt::wiring::initial_value(
+                "ShopCart",
+                "screens",
+                || rt::function(
+                    &constants.nodes()?,
+                    |node| Ok(rt::Set::<rt::Str>::new()),
+                ),
+            )?;
+            Ok(Self {
+                carts: rt::Shared::new(carts),
+                screens: rt::Shared::new(screens),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "ShopCart";
         fn checked() -> Option<Constants> {
@@ -962,7 +1005,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.nodes()?).iter().cloned() {
                 if let Some(mut process) = node.process("shopper", &id) {
                     let parameters = ShopperParameters {

@@ -452,7 +452,12 @@ mod model {
             //     };
             //   };
             fn listen(&mut self, section: &mut rt::Section) -> rt::Step<Label> {
-                section.wait_for(self.state.slot <= self.constants.num_slots)?;
+                section
+                    .guard(
+                        self.state.slot <= self.constants.num_slots,
+                        "slot <= NumSlots",
+                        "simplex.tla:119:15",
+                    )?;
                 match section
                     .either_enabled(
                         &[true, self.state.voted < self.state.slot, true, true, true],
@@ -462,7 +467,12 @@ mod model {
                         let condition = self.id
                             == self.constants.leader(self.state.slot)?
                             && self.state.voted < self.state.slot;
-                        section.wait_for(condition)?;
+                        section
+                            .guard(
+                                condition,
+                                "self = Leader(slot) /\\ voted < slot",
+                                "simplex.tla:121:17",
+                            )?;
                         self.state.voted = self.state.slot;
                         let wish = self.wish.read(section, &())?;
                         let block = Block {
@@ -483,14 +493,24 @@ mod model {
                             )?;
                     }
                     1 => {
-                        section.wait_for(self.state.voted < self.state.slot)?;
+                        section
+                            .guard(
+                                self.state.voted < self.state.slot,
+                                "voted < slot",
+                                "simplex.tla:129:17",
+                            )?;
                         let heard = self
                             .said
                             .read(section, &(PROPOSAL.clone(), self.state.slot))?;
                         let condition = heard
                             .get(&self.constants.leader(self.state.slot)?)
                             .is_some();
-                        section.wait_for(condition)?;
+                        section
+                            .guard(
+                                condition,
+                                "Leader(slot) \\in DOMAIN heard",
+                                "simplex.tla:131:19",
+                            )?;
                         let block = heard
                             .at(&self.constants.leader(self.state.slot)?)?
                             .clone();
@@ -520,7 +540,12 @@ mod model {
                                     |between| Ok(rt::needed(&skips)?.get(between).is_some()),
                                 )?
                         };
-                        section.wait_for(condition)?;
+                        section
+                            .guard(
+                                condition,
+                                "IsValid(block, slot, certified[Vote][block.parent], certified[Skip][block.parent])",
+                                "simplex.tla:133:21",
+                            )?;
                         self.state.voted = self.state.slot;
                         self.said
                             .write(
@@ -535,7 +560,12 @@ mod model {
                         })?;
                         let condition = self.state.skipped < self.state.slot
                             && late.clone()?;
-                        section.wait_for(condition)?;
+                        section
+                            .guard(
+                                condition,
+                                "skipped < slot /\\ late[self]",
+                                "simplex.tla:139:17",
+                            )?;
                         self.state.skipped = self.state.slot;
                         self.said
                             .write(
@@ -548,7 +578,12 @@ mod model {
                         let blocks = self
                             .certified
                             .read(section, &(VOTE.clone(), self.state.slot))?;
-                        section.wait_for(blocks.get(&self.state.slot).is_some())?;
+                        section
+                            .guard(
+                                blocks.get(&self.state.slot).is_some(),
+                                "slot \\in DOMAIN blocks",
+                                "simplex.tla:144:19",
+                            )?;
                         if self.state.skipped < self.state.slot {
                             let value = blocks.at(&self.state.slot)?.clone();
                             self.said
@@ -562,7 +597,12 @@ mod model {
                         let certified = self
                             .certified
                             .read(section, &(SKIP.clone(), self.state.slot))?;
-                        section.wait_for(certified.get(&self.state.slot).is_some())?;
+                        section
+                            .guard(
+                                certified.get(&self.state.slot).is_some(),
+                                "slot \\in DOMAIN certified[Skip][slot]",
+                                "simplex.tla:154:17",
+                            )?;
                         self.state.slot = rt::add(self.state.slot, 1)?;
                         self.late.write(section, &self.id, true)?;
                     }
@@ -668,7 +708,12 @@ mod model {
                     .read(section, &(FINAL.clone(), rt::add(self.state.last, 1)?))?;
                 let slot = section.pick(&rt::domain(&certified))?;
                 let path = self.constants.path(&blocks, self.state.last, slot)?;
-                section.wait_for(rt::head(&path)? <= self.state.last)?;
+                section
+                    .guard(
+                        rt::head(&path)? <= self.state.last,
+                        "Head(path) <= last",
+                        "simplex.tla:169:19",
+                    )?;
                 section
                     .assert(
                         rt::head(&path)? == self.state.last,
@@ -1259,6 +1304,93 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::SignedLink
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        said: rt::Shared<
+            rt::Function<rt::Str, rt::Function<i64, rt::Function<i64, Block>>>,
+        >,
+        certified: rt::Shared<rt::Function<rt::Str, rt::Function<i64, CertifiedRecord>>>,
+        late: rt::Shared<rt::Function<i64, i64>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let said = rt::wiring::initial_value(
+                "Simplex",
+                "said",
+                || rt::initial(
+                    &rt::map(
+                        &rt::power_set(&constants.silent)?,
+                        |
+                            silent,
+                        | -> rt::Eval<
+                            rt::Function<
+                                rt::Str,
+                                rt::Function<i64, rt::Function<i64, Block>>,
+                            >,
+                        > {
+                            rt::function(
+                                &rt::Set::<
+                                    rt::Str,
+                                >::from([
+                                    PROPOSAL.clone(),
+                                    VOTE.clone(),
+                                    SKIP.clone(),
+                                    FINAL.clone(),
+                                ]),
+                                |
+                                    kind,
+                                | -> rt::Eval<rt::Function<i64, rt::Function<i64, Block>>> {
+                                    rt::function(
+                                        &constants.slots()?,
+                                        |slot| -> rt::Eval<rt::Function<i64, Block>> {
+                                            rt::function(
+                                                &if silent.contains(slot) {
+                                                    rt::Set::<i64>::new()
+                                                } else {
+                                                    constants.liars.clone()
+                                                },
+                                                |liar| Ok(constants.no_block()),
+                                            )
+                                        },
+                                    )
+                                },
+                            )
+                        },
+                    )?,
+                ),
+            )?;
+            let certified = rt::wiring::initial_value(
+                "Simplex",
+                "certified",
+                || rt::function(
+                    &rt::Set::<
+                        rt::Str,
+                    >::from([VOTE.clone(), SKIP.clone(), FINAL.clone()]),
+                    |kind| -> rt::Eval<rt::Function<i64, CertifiedRecord>> {
+                        rt::function(
+                            &rt::range(0, rt::add(constants.num_slots, 1)?)?,
+                            |first| Ok(CertifiedRecord {
+                                kind: kind.clone(),
+                                first: *first,
+                            }),
+                        )
+                    },
+                ),
+            )?;
+            let late = rt::wiring::initial_value(
+                "Simplex",
+                "late",
+                || rt::function(&constants.honest()?, |node| Ok(1)),
+            )?;
+            Ok(Self {
+                said: rt::Shared::new(said),
+                certified: rt::Shared::new(certified),
+                late: rt::Shared::new(late),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Simplex";
         fn checked() -> Option<Constants> {
@@ -1287,7 +1419,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.honest()?).iter().cloned() {
                 if let Some(mut process) = node.process("member", &id) {
                     let parameters = NodeParameters {

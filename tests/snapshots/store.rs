@@ -531,7 +531,7 @@ mod model {
                     }
                     _ => {
                         let crash = self.crash.read(section, &())?;
-                        section.wait_for(crash)?;
+                        section.guard(crash, "crash", "store.tla:111:17")?;
                         self.state.applied = 0;
                         self.state.entries = self.constants.no_entries()?;
                         self.state.sessions = self.constants.no_sessions()?;
@@ -1077,6 +1077,38 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Wish
     for rt::wiring::Erased<I, R, W> {}
 
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        clients: rt::Shared<rt::Function<i64, Clients>>,
+        agreement: rt::Shared<Said>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let clients = rt::wiring::initial_value(
+                "Store",
+                "clients",
+                || rt::function(
+                    &constants.clients()?,
+                    |client| Ok(Clients {
+                        number: 0,
+                        waits: false,
+                        version: 0,
+                        known: 0,
+                    }),
+                ),
+            )?;
+            let agreement = Said {
+                decided: rt::Set::<Decision>::new(),
+                asked: rt::Set::<Command>::new(),
+            };
+            Ok(Self {
+                clients: rt::Shared::new(clients),
+                agreement: rt::Shared::new(agreement),
+            })
+        }
+    }
+
     impl rt::wiring::Wiring for Variables {
         const NAME: &'static str = "Store";
         const PLACEHOLDERS: &'static [&'static str] = &["Commands"];
@@ -1103,7 +1135,8 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
             for id in (&constants.replicas()?).iter().cloned() {
                 if let Some(mut process) = node.process("replica", &id) {
                     let parameters = ReplicaParameters {

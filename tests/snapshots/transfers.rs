@@ -277,7 +277,11 @@ mod model {
                 match section.either(4) {
                     0 => {
                         section
-                            .wait_for(self.state.payment == self.constants.nothing())?;
+                            .guard(
+                                self.state.payment == self.constants.nothing(),
+                                "payment = Nothing",
+                                "transfers.tla:58:17",
+                            )?;
                         let wish = self.wish.read(section, &())?;
                         self.state.payment = wish;
                         Ok(Label::Serve)
@@ -286,7 +290,12 @@ mod model {
                         let account = self.account.read(section, &self.id)?;
                         let condition = self.state.payment != self.constants.nothing()
                             && self.state.payment.amount <= account.balance;
-                        section.wait_for(condition)?;
+                        section
+                            .guard(
+                                condition,
+                                "payment # Nothing /\\ payment.amount <= account[self].balance",
+                                "transfers.tla:61:17",
+                            )?;
                         let after = Account {
                             balance: rt::subtract(
                                 account.balance,
@@ -319,7 +328,7 @@ mod model {
                     }
                     _ => {
                         let crash = self.crash.read(section, &())?;
-                        section.wait_for(crash)?;
+                        section.guard(crash, "crash", "transfers.tla:75:17")?;
                         self.state.payment = self.constants.nothing();
                         Ok(Label::Serve)
                     }
@@ -757,34 +766,63 @@ mod model {
     impl<I: rt::Data, R: rt::Data, W: rt::Data> self::Told
     for rt::wiring::Erased<I, R, W> {}
 
-    /// The variables whose initial values a node needs.
+    /// Variables whose initial values a node needs.
+    struct MacroVariables {
+        accounts: rt::Shared<rt::Function<i64, Account>>,
+        statements: rt::Shared<rt::Function<i64, Account>>,
+    }
+
+    impl MacroVariables {
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let accounts = rt::wiring::initial_value(
+                "Transfers",
+                "accounts",
+                || rt::function(
+                    &constants.branches()?,
+                    |b| Ok(Account {
+                        balance: constants.opening,
+                        paid: 0,
+                        received: 0,
+                    }),
+                ),
+            )?;
+            let statements = accounts.clone();
+            Ok(Self {
+                accounts: rt::Shared::new(accounts),
+                statements: rt::Shared::new(statements),
+            })
+        }
+    }
+
+    /// Variables whose initial values a node needs.
     struct InitialValues {
         accounts: rt::Shared<rt::Function<i64, Account>>,
     }
 
     impl InitialValues {
-        fn new(variables: Option<&Variables>, constants: &Constants) -> rt::Eval<Self> {
-            if let Some(all) = variables {
-                return Ok(Self {
-                    accounts: all.accounts.clone(),
-                });
-            }
-            let accounts = rt::function(
-                &constants.branches()?,
-                |b| Ok(Account {
-                    balance: constants.opening,
-                    paid: 0,
-                    received: 0,
-                }),
+        fn new(constants: &Constants) -> rt::Eval<Self> {
+            let accounts = rt::wiring::initial_value(
+                "Transfers",
+                "accounts",
+                || rt::function(
+                    &constants.branches()?,
+                    |b| Ok(Account {
+                        balance: constants.opening,
+                        paid: 0,
+                        received: 0,
+                    }),
+                ),
             )?;
             Ok(Self {
                 accounts: rt::Shared::new(accounts),
             })
         }
+    }
 
+    impl InitialValues {
         fn wire(
             &self,
-            variables: Option<Variables>,
+            variables: Option<MacroVariables>,
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
@@ -795,8 +833,14 @@ mod model {
                             .parameter("network")
                             .over("network")
                             .at(&id)
+                            .inboxes::<rt::Set<i64>>(|| Ok(constants.branches()?))
                             .link::<i64, Message>(rt::wiring::Delivery::Durable)?,
-                        wish: process.parameter("wish").over("wishes").requests()?,
+                        wish: process
+                            .parameter("wish")
+                            .over("wishes")
+                            .for_requests()
+                            .private()
+                            .requests()?,
                         crash: process.parameter("crash").over("down").crash()?,
                         account: process
                             .parameter("account")
@@ -851,9 +895,17 @@ mod model {
             constants: &::std::sync::Arc<Constants>,
             node: &mut rt::wiring::NodeWiring<'_>,
         ) -> rt::deploy::Result<()> {
-            let variables = node.variables::<Self>(constants)?;
-            InitialValues::new(variables.as_ref(), constants)?
-                .wire(variables, constants, node)
+            let variables = node
+                .macro_variables::<Self, _>(|| MacroVariables::new(constants))?;
+            let values = match &variables {
+                Some(all) => {
+                    InitialValues {
+                        accounts: all.accounts.clone(),
+                    }
+                }
+                None => InitialValues::new(constants)?,
+            };
+            values.wire(variables, constants, node)
         }
     }
 }

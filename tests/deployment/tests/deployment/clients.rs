@@ -15,11 +15,11 @@ use tokio::time::timeout;
 use self::desk::{AliasesHandle, ChatterHandle, JobsHandle, OrdersRead, PairsHandle, WatcherHandle};
 use crate::warnings::{Warnings, LIMIT};
 
-mod desk {
+pub(crate) mod desk {
     mpcal_runtime::include_model!("desk");
 }
 
-fn deployment() -> desk::Deployment {
+pub(crate) fn deployment() -> desk::Deployment {
     desk::deployment().call_start(|_| async { Ok(1) }).call_result(|_| pending()).call_work(|_| pending())
 }
 

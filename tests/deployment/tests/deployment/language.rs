@@ -10,7 +10,7 @@ pub(crate) mod budgets {
 }
 
 /// TLC finds these numbers of generated and distinct states in the translation.
-const COUNTS: (u64, u64) = (85, 54);
+const COUNTS: (u64, u64) = (140, 85);
 
 #[test]
 fn generated_code_has_the_states_of_the_model() {

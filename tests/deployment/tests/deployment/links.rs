@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use self::post::{Constants, ReaderHandle, WriterHandle};
 use crate::warnings::LIMIT;
 
-mod post {
+pub(crate) mod post {
     mpcal_runtime::include_model!("post");
 }
 

@@ -4,6 +4,7 @@ mod clients;
 mod cluster_file;
 mod constants;
 mod diff;
+mod exits;
 mod frames;
 mod language;
 mod links;

@@ -93,7 +93,7 @@ fn retransmission_is_live_despite_losses_early_timeouts_and_crashes() {
 fn an_early_timeout_causes_a_duplicate() {
     let naive = [("m.number > last", "TRUE"), ("MaxLosses = 2", "MaxLosses = 0")];
     assert_violates("tally", &naive, "AddedOnce");
-    assert_holds("tally", &[naive[0], naive[1], ("MaxEarly = 1", "MaxEarly = 0")], 18);
+    assert_holds("tally", &[naive[0], naive[1], ("MaxEarly = 1", "MaxEarly = 0")], 27);
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn a_lossy_broadcast_may_miss_a_receiver() {
 
 #[test]
 fn a_lease_is_exclusive_only_if_both_sides_follow_the_protocol() {
-    assert_holds("tenure", &[], 682);
+    assert_holds("tenure", &[], 874);
     assert_violates("tenure", &[("granted := m.round = round;", "granted := TRUE;")], "Exclusive");
     assert_violates("tenure", &[("await expired;", "skip;")], "Exclusive");
     assert_violates("tenure", &[("expired := TRUE;", "")], "Exclusive");
