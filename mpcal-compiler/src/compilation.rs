@@ -422,6 +422,7 @@ impl Compilation {
         let mut model =
             crate::front::resolve::resolve(&self.sources, module, modules, block, configuration, Some(&asked), out);
         crate::front::check::warn_impossible_labels(&model, &names, out);
+        crate::front::check::warn_renamed_labels(&self.sources, &model, &names.labels, out);
         // Normalizing the block has already reported its diagnostics once.
         let normal = crate::middle::normalize::normalize(&mut model, &mut Diagnostics::default());
         Some(CheckableModel { model, normal, names })

@@ -86,6 +86,18 @@ fn a_restarted_detector_suspects_a_node_that_has_exited() {
 }
 
 #[test]
+fn a_property_may_read_a_constant_pc() {
+    let model = STUCK.replace("====", "Serves == pc[1] = \"serve\"\n====").replace("await requests = \"good\"", "skip");
+    survives_a_crash(&model, "INVARIANT Serves");
+}
+
+#[test]
+fn a_mapping_clause_with_a_renamed_label_gets_a_warning() {
+    let model = RESOURCES.replace("ask:", "start:").replace("faults, FALSE", "faults, pc[1] = \"start\"");
+    project(&model, "").expect("verify m.tla", 0, "`pc` of `holder` is never \"start\"");
+}
+
+#[test]
 fn a_held_answer_is_lost() {
     survives_a_crash(STUCK, "INVARIANT DropsAnswer");
 }

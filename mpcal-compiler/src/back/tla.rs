@@ -55,7 +55,12 @@ pub(crate) fn translate(
     clash::check_keywords(&lowered.symbols, &scope, out);
 
     let defined = file.block.definition_spans.iter().map(|span| copy(source.model(), *span)).collect();
-    let cx = Translator::new(source, &lowered, defined);
+    let mut cx = Translator::new(source, &lowered, defined);
+
+    // A property that reads a constant `pc` in the archetype engine must also be valid with crashes.
+    if crashes.is_some() {
+        cx.require_pc();
+    }
     let crashes = crashes.map(|crashes| crashes::actions(&cx, &scope, crashes, out)).unwrap_or_default();
 
     let mut body = cx.declarations();
@@ -163,6 +168,13 @@ struct ActionContext {
 }
 
 impl<'l> Translator<'l> {
+    /// Declares `pc` even if it never changes.
+    fn require_pc(&mut self) {
+        if !std::mem::replace(&mut self.has_pc, true) {
+            self.variable_names.push("pc".into());
+        }
+    }
+
     fn new(sources: &'l Sources, lowered: &'l LoweredAlgorithm, define_texts: Vec<MappedText>) -> Self {
         let is_uniprocess = lowered.processes.iter().any(|p| matches!(p.selves, Initial::None));
         let (mut variables, mut variable_names) = (HashMap::new(), Vec::new());

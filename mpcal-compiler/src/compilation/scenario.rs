@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::Compilation;
 use crate::back::tla::Crashes;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
-use crate::front::check::{warn_repeated_messages, warn_unchecked_crashes};
+use crate::front::check::{mixed_ids, warn_repeated_messages, warn_unchecked_crashes};
 use crate::front::crashes::annotated_count;
 use crate::ir::normal::Normal;
 use crate::ir::resolved::Model;
@@ -63,6 +63,11 @@ impl Compilation {
                     .because("only instances of archetypes run on nodes")
                     .help("check it without crashes, or turn its processes into archetypes"),
             );
+            return None;
+        }
+
+        if let Some(error) = mixed_ids(model) {
+            out.push(error);
             return None;
         }
 

@@ -72,8 +72,10 @@ fn passes(process: &Process, wanted: &RefArgument) -> bool {
     })
 }
 
-/// Returns `true` if `line` has a comment that consists of `@specialize`.
+/// Returns `true` if `line` ends with a comment that consists of `@specialize`.
 fn has_annotation(line: &str) -> bool {
-    let comment = line.split_once("\\*").or_else(|| line.split_once("(*"));
-    comment.is_some_and(|(_, text)| text.trim().trim_end_matches([';', ' ', '*', ')']) == "@specialize")
+    let Some(before) = line.trim_end().trim_end_matches([';', ' ', '*', ')']).strip_suffix("@specialize") else {
+        return false;
+    };
+    ["\\*", "(*"].iter().any(|marker| before.trim_end().ends_with(marker))
 }

@@ -12,6 +12,7 @@ mod initial_order;
 mod label_required;
 mod labels;
 mod link_across_crash;
+mod mixed_ids;
 mod multiple_writes;
 mod no_self;
 mod old_value;
@@ -24,8 +25,9 @@ mod unchecked_crash;
 mod yield_paths;
 
 pub(crate) use computed_inbox::warn_computed_inboxes;
-pub(crate) use impossible_label::warn_impossible_labels;
+pub(crate) use impossible_label::{warn_impossible_labels, warn_renamed_labels};
 pub(crate) use link_across_crash::warn_repeated_messages;
+pub(crate) use mixed_ids::mixed_ids;
 pub(crate) use old_value::warn_old_values;
 pub(crate) use requests::check_requests;
 pub(crate) use unchecked_crash::warn_unchecked_crashes;

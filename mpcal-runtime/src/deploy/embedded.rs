@@ -4,6 +4,7 @@
 //! has the same id. On each node it has a [`NodeCore`], which shares the outer model's port, log and lifetime.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::cluster::AnyCluster;
@@ -14,6 +15,7 @@ use super::wiring::{Launches, Wiring};
 use super::Deployment;
 use crate::base::identity::Identity;
 use crate::host::{Address, Boxed};
+use crate::resource::WatchId;
 use crate::resource::{self, Hears, Says};
 use crate::value::Data;
 
@@ -96,6 +98,24 @@ impl NodeCore {
         let mut connection_waits: Vec<_> = self.resources.lock().connection_waits.iter().map(|wait| wait()).collect();
         connection_waits.extend(self.embedded().iter().flat_map(|core| core.connection_waits()));
         connection_waits
+    }
+
+    /// Returns the watches of all failure detectors on this node's processes, or `None` if no model has a detector.
+    pub(super) fn watches(&self) -> Option<BTreeSet<WatchId>> {
+        let mut watches: Option<BTreeSet<_>> = None;
+        for ((reader, variable), ids) in &self.plan.detectors {
+            let Some(node) = self.placement[*reader] else { continue };
+            let watch = |id| WatchId::new(&self.cluster.nodes[node].name, &self.qualified(variable), id);
+
+            let local = (0..self.plan.processes.len()).filter(|process| self.is_local(*process));
+            let watched = local.map(|process| &self.plan.processes[process].id).filter(|id| ids.contains(id));
+            watches.get_or_insert_default().extend(watched.map(watch));
+        }
+
+        for inner in self.embedded().iter().filter_map(|core| core.watches()) {
+            watches.get_or_insert_default().extend(inner);
+        }
+        watches
     }
 
     /// Updates the address books of all models, given the address of each process of this one.

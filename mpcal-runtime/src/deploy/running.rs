@@ -1,7 +1,6 @@
 //! Started nodes and clusters: waiting for them, changing their peers, and shutting them down.
 
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::future::{pending, ready, Future};
 use std::ops::Deref;
 use std::pin::pin;
@@ -18,7 +17,7 @@ use super::node::{addresses, NodeCore, NodeHandle, ProcessHandle};
 use crate::exec::driver::Counters;
 use crate::exec::node::{process, Node};
 use crate::host::{self, Boxed};
-use crate::resource::{Monitor, WatchId};
+use crate::resource::Monitor;
 use crate::value::Data;
 
 /// The time that a node's services get to pass on the last replies after the node has stopped.
@@ -106,18 +105,12 @@ impl Tasks {
     fn announce_finish(&self) -> impl Future<Output = ()> + use<> {
         let core = self.core.clone();
 
-        // A node's detector for a variable has one connection for each process that it watches.
-        let mut watches = BTreeSet::new();
-        for ((reader, variable), ids) in &core.plan.detectors {
-            let Some(node) = core.placement[*reader] else { continue };
-            let local = (0..core.plan.processes.len()).filter(|process| core.is_local(*process));
-            let watched = local.map(|process| &core.plan.processes[process].id).filter(|id| ids.contains(id));
-            watches.extend(watched.map(|id| WatchId::new(&core.cluster.nodes[node].name, variable, id)));
-        }
-
-        let announced = self.monitor.finish(watches, core.cluster.settings.failure_detector.interval);
+        let watches = core.watches();
+        let has_detectors = watches.is_some();
+        let announced =
+            self.monitor.finish(watches.unwrap_or_default(), core.cluster.settings.failure_detector.interval);
         async move {
-            if core.plan.detectors.is_empty() || core.stop.is_stopped() {
+            if !has_detectors || core.stop.is_stopped() {
                 return;
             }
 

@@ -1,11 +1,13 @@
-//! The lint `impossible-label`: a checked property compares `pc` with a string that is not a label.
+//! The lint `impossible-label`: a property or a mapping clause compares `pc` with a string that is not a label.
 
 use std::collections::BTreeSet;
 
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
+use crate::base::source::Sources;
 use crate::ir::resolved::{Expr, ExprKind, Model, Observation, VariableId};
-use crate::ir::translated::TranslatedNames;
+use crate::ir::translated::{Labels, TranslatedNames};
+use crate::syntax::tokens_of;
 
 /// Warns about each string that is compared with `pc` but is not a label of the translation.
 ///
@@ -38,6 +40,39 @@ pub(crate) fn warn_impossible_labels(model: &Model, names: &TranslatedNames, out
     };
     let own = model.operators.iter().map(|operator| &operator.body);
     own.chain(questions.exprs_mut().into_iter().map(|e| &*e)).for_each(|e| _ = e.any(&mut check));
+}
+
+/// Warns of each mapping clause that mentions `pc` and a label that the translations rename. `labels` has the
+/// translated labels of each process declaration.
+pub(crate) fn warn_renamed_labels(sources: &Sources, model: &Model, labels: &[Labels], out: &mut Diagnostics) {
+    let mut renamed = Vec::new();
+    for (process, own) in model.processes.iter().zip(labels) {
+        let changed = own.iter().filter(|(label, name)| label != name);
+        renamed.extend(changed.map(|(label, name)| (format!("\"{label}\""), process.name, name)));
+    }
+    if renamed.is_empty() {
+        return;
+    }
+
+    let file = sources.model();
+    let tokens = tokens_of(file);
+    let clauses: BTreeSet<_> = model.processes.iter().flat_map(|process| process.mappings.iter().flatten()).collect();
+    for clause in clauses.into_iter().map(|id| model.mapping_macros[id.index()].span) {
+        let own = tokens.iter().filter(|token| (clause.start..clause.end).contains(&token.span.start));
+        let find = |text: &str| own.clone().find(|token| file.slice(token.span) == text);
+        if find("pc").is_none() {
+            continue;
+        }
+
+        for (literal, process, name) in &renamed {
+            let Some(token) = find(literal) else { continue };
+            out.push(
+                Diagnostic::warning("impossible-label", token.span, format!("`pc` of `{process}` is never {literal}"))
+                    .because(format!("the name is taken, so the label of `{process}` becomes \"{name}\""))
+                    .help("give the label a name that nothing else has"),
+            );
+        }
+    }
 }
 
 /// Returns the expression that `e` compares `pc` with, such as `"a"` in `pc[p] = "a"` or `S` in `pc[p] \in S`. Negated

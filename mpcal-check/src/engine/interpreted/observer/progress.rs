@@ -60,6 +60,8 @@ struct Monitor {
     added_globals: Vec<Value>,
     /// The processes whose node is up.
     running: BTreeSet<usize>,
+    /// The processes whose node has crashed at least once.
+    crashed: BTreeSet<usize>,
     /// The processes that have had to move since the watch began, and have not. Each has its report.
     suspects: BTreeMap<usize, Failure>,
     has_watched: bool,
@@ -118,6 +120,7 @@ impl Monitor {
             checked: model.shared.clone(),
             with_opaque_values: program.has_opaque_sets().then(|| program.with_observed_opaque_values()),
             running: BTreeSet::new(),
+            crashed: BTreeSet::new(),
             suspects: BTreeMap::new(),
             has_watched: false,
         })
@@ -142,20 +145,36 @@ impl Monitor {
 
     /// Succeeds if the process can be blocked in some state of the model that agrees with the run.
     fn may_wait(&self, process: usize) -> Result<(), Failure> {
-        let mut verdict = self.find_blocked_state(process, self.observer.state.clone());
+        let down = &self.crashed - &self.running;
+
+        // A process that has never started is suspected, unless it exists only in the model.
+        let absent: BTreeSet<_> =
+            (0..self.observer.state.processes.len()).filter(|peer| !self.running.contains(peer)).collect();
+        let verdict = self.may_wait_while_down(process, &down).or_else(|_| self.may_wait_while_down(process, &absent));
+        if verdict.is_ok() || !self.crashed.contains(&process) {
+            return verdict;
+        }
+
+        // A restarted failure detector also suspects the nodes that have finished and exited.
+        let finished = self.running.iter().filter(|peer| self.observer.state.processes[**peer].has_ended());
+        self.may_wait_while_down(process, &finished.copied().chain(down).collect())
+    }
+
+    fn may_wait_while_down(&self, process: usize, down: &BTreeSet<usize>) -> Result<(), Failure> {
+        let mut verdict = self.find_blocked_state(process, down, self.observer.state.clone());
         for (link, contents) in self.observer.ghosts.alternatives() {
             let mut state = self.observer.state.clone();
             link.set(&mut state, contents);
-            verdict = verdict.or_else(|_| self.find_blocked_state(process, state));
+            verdict = verdict.or_else(|_| self.find_blocked_state(process, down, state));
         }
         verdict
     }
 
     /// Searches the environment's steps from `state` for a state in which the process has no step.
-    fn find_blocked_state(&self, process: usize, mut state: State) -> Result<(), Failure> {
+    fn find_blocked_state(&self, process: usize, down: &BTreeSet<usize>, mut state: State) -> Result<(), Failure> {
         let program = self.with_opaque_values.as_ref().unwrap_or(&self.checked.program);
         let budgets = self.budgets(process);
-        let mut assumed = self.assume_worst(process, &mut state);
+        let mut assumed = self.assume_worst(process, down, &mut state);
         for budget in &budgets {
             budget.set(&mut state, Value::Int(1));
             assumed.insert(*budget);
@@ -225,7 +244,7 @@ impl Monitor {
     }
 
     /// Overwrites the variables of the process's resources that its steps do not determine, and returns them.
-    fn assume_worst(&self, process: usize, state: &mut State) -> BTreeSet<ObservedVariable> {
+    fn assume_worst(&self, process: usize, down: &BTreeSet<usize>, state: &mut State) -> BTreeSet<ObservedVariable> {
         let mut assumed = BTreeSet::new();
         for (parameter, standard) in self.observer.standard_parameters(process) {
             let variable = ObservedVariable::behind(&parameter, process);
@@ -238,7 +257,7 @@ impl Monitor {
             } else if standard == Standard::FailureDetector {
                 for peer in 0..state.processes.len() {
                     if let Ok(is_down) = value_index_mut(&mut value, &self.observer.process_id(peer)) {
-                        *is_down = Value::Bool(!self.running.contains(&peer));
+                        *is_down = Value::Bool(down.contains(&peer));
                     }
                 }
             } else {
@@ -342,7 +361,8 @@ impl Observe for MonitorHandle {
     }
 
     fn crash(&mut self, node: &str) {
-        let Monitor { observer, running, .. } = &mut *self.0.lock();
+        let Monitor { observer, running, crashed, .. } = &mut *self.0.lock();
+        crashed.extend(observer.nodes.iter().filter(|(_, own)| *own == node).map(|(process, _)| process));
         running.retain(|process| observer.nodes.get(process).is_some_and(|own| own != node));
         observer.crash(node);
     }

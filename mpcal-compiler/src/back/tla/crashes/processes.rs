@@ -32,14 +32,12 @@ impl CrashPrinter<'_> {
             self.assign("stack".into(), &by_process("stack", &[(format!("self \\in {restarted}"), "<<>>".to_owned())]));
         }
 
-        if self.translator.has_pc {
-            let start = |instance: &Instance<'_>| {
-                let label = instance.lowered.sections.first().map(|section| section.label).unwrap_or_default();
-                (format!("self \\in {}", self.on_node([instance])), format!("\"{label}\""))
-            };
-            let starts: Vec<_> = volatile.into_iter().map(start).collect();
-            self.assign("pc".into(), &by_process("pc", &starts));
-        }
+        let start = |instance: &Instance<'_>| {
+            let label = instance.lowered.sections.first().map(|section| section.label).unwrap_or_default();
+            (format!("self \\in {}", self.on_node([instance])), format!("\"{label}\""))
+        };
+        let starts: Vec<_> = volatile.into_iter().map(start).collect();
+        self.assign("pc".into(), &by_process("pc", &starts));
     }
 
     fn reset_own(&mut self, instance: &Instance<'_>, variable: VariableId) {

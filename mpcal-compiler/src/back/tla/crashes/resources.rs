@@ -184,10 +184,6 @@ impl<'a> CrashPrinter<'a> {
     /// Withdraws the suspicion of the `restarted` processes. If their node has a detector, it has forgotten which nodes
     /// have finished, and suspects those that have exited.
     fn rejoin(&mut self, global: VariableId, restarted: &str) {
-        if !self.translator.has_pc {
-            return self.set_down(global, restarted, "FALSE");
-        }
-
         let is_detector = |own: &ParameterStorage<'_>| {
             own.global == Some(global) && own.backing == Backing::Standard(Standard::FailureDetector)
         };

@@ -31,10 +31,7 @@ pub(crate) fn wrapper(
     let mut translator = Translator::new(sources, &lowered, defined);
 
     // `pcal.trans` has its own rule for omitting a constant `pc`, and the instance needs every variable that it declares.
-    if !translator.has_pc {
-        translator.has_pc = true;
-        translator.variable_names.push("pc".into());
-    }
+    translator.require_pc();
     let crashes = actions(&translator, &scope, crashes, out);
 
     let mut text = translator.declarations();
