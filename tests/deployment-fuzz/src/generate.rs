@@ -51,7 +51,7 @@ impl Generator {
             "ReorderingLink(ref faults)",
         ];
         let first = if crash_count > 0 && rng.u8(..8) > 0 { 2 } else { 0 };
-        let link = links[rng.usize(first..links.len())];
+        let link = if crash_count == 0 && rng.u8(..3) == 0 { links[0] } else { links[rng.usize(first..links.len())] };
 
         let send_counts = vec![0; processes.len()];
         Self { rng, link, send_counts, model: Model { seed, processes, crash_count, ..Model::default() } }

@@ -81,6 +81,12 @@ impl Schedule {
             faults.push((Duration::from_millis(rng.u64(1..latest)), fault));
         }
 
+        // This partition begins once the nodes are connected, and outlasts the drain of a node that finishes in it.
+        if number == 1 {
+            let node = cluster.nodes[rng.usize(..cluster.nodes.len())].name.clone();
+            faults.push((SECOND / 6, Fault::Partition(vec![node], 12 * SECOND)));
+        }
+
         faults.sort_by_key(|(at, _)| *at);
         Self { seed, faults: Plan(faults), quiet_seconds: 5 }
     }

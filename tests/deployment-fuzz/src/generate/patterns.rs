@@ -87,7 +87,7 @@ fn computed_inbox(generator: &mut Generator) {
 fn timer(generator: &mut Generator) {
     let (process, _) = generator.pair();
     let (domain, index) = generator.index(&[process]);
-    let mapping = generator.pick(&["Timer", "Timeout(ref faults, TRUE)", "Timeout(ref faults, FALSE)"]);
+    let mapping = generator.pick(&["Timer", "Timer", "Timeout(ref faults, TRUE)", "Timeout(ref faults, FALSE)"]);
     let timer = generator.declare("timer", domain, "FALSE", Some(mapping));
 
     if generator.one_in(8) {
@@ -100,7 +100,7 @@ fn timer(generator: &mut Generator) {
 
     for _ in 0..generator.rng.u8(1..=2) {
         generator.maybe_pause(process);
-        generator.read_flag(process, &timer, index, &["", "v", "~v"]);
+        generator.read_flag(process, &timer, index, &["", "v", "~v", "~v"]);
     }
 }
 
@@ -176,7 +176,7 @@ fn clients(generator: &mut Generator) {
 
         generator.step(0, format!("with (v = requests) {{ {accept} }};"));
         generator.maybe_pause(0);
-        if generator.one_in(6) {
+        if generator.one_in(2) {
             generator.step(0, format!("with (v = requests) {{ {} }};", remember("v + $asked")));
         }
         generator.step(0, "replies := $asked;".to_owned());
