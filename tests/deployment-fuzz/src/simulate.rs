@@ -39,7 +39,9 @@ pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
         cluster = cluster.resource(name, |settings| settings.capacity = Some(*capacity));
     }
     for name in ["tick", "timer", "lease"].into_iter().filter(|name| model.globals.contains_key(name)) {
-        cluster = cluster.timer(name, Duration::from_millis(rng.u64(200..2000)));
+        // A pause usually outlasts the other timers, so that a guard finds them fired.
+        let milliseconds = if name == "tick" { 900..2000 } else { 200..1200 };
+        cluster = cluster.timer(name, Duration::from_millis(rng.u64(milliseconds)));
     }
     if model.globals.contains_key("service") {
         cluster = cluster.resource("service", |settings| settings.timeout = Some(2 * SECOND));
@@ -81,10 +83,10 @@ impl Schedule {
             faults.push((Duration::from_millis(rng.u64(1..latest)), fault));
         }
 
-        // This partition begins once the nodes are connected, and outlasts the drain of a node that finishes in it.
+        // This partition begins once the nodes are connected, and lasts until their connections have timed out.
         if number == 1 {
             let node = cluster.nodes[rng.usize(..cluster.nodes.len())].name.clone();
-            faults.push((SECOND / 6, Fault::Partition(vec![node], 12 * SECOND)));
+            faults.push((SECOND / 6, Fault::Partition(vec![node], 30 * SECOND)));
         }
 
         faults.sort_by_key(|(at, _)| *at);

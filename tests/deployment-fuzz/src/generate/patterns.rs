@@ -36,8 +36,9 @@ fn messages(generator: &mut Generator) {
     let receiver = if generator.one_in(8) { sender } else { other };
 
     for _ in 0..2 {
-        generator.maybe_pause(sender);
         generator.send(sender, receiver);
+        let pause = generator.await_tick(sender);
+        generator.step(sender, pause);
         generator.receive(receiver, &["", "", "", "v % 2 = 1"]);
     }
 }
@@ -118,9 +119,9 @@ fn lease(generator: &mut Generator) {
 
     generator.receive(grantor, &[""]);
     generator.write(grantor, &granted, index, "TRUE");
-    if generator.one_in(4) {
+    if generator.one_in(2) {
         generator.maybe_pause(grantor);
-        generator.read_flag(grantor, &granted, index, &["", "~v"]);
+        generator.read_flag(grantor, &granted, index, &["", "~v", "~v", "~v"]);
     }
     generator.read_flag(grantor, &granted, index, &["v"]);
 

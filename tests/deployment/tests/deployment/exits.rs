@@ -12,10 +12,10 @@ use crate::links::post;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Cuts off `node` for 20 seconds after the first, and returns the first result.
+/// Cuts off `node` for 30 seconds after the first, and returns the first result.
 fn partition<T>(mut simulation: Simulation, node: &str, mut results: UnboundedReceiver<T>) -> T {
     simulation.faults(Faults { during: Duration::ZERO, ..Faults::none() });
-    simulation.fault(SECOND, Fault::Partition(vec![node.to_owned()], 20 * SECOND));
+    simulation.fault(SECOND, Fault::Partition(vec![node.to_owned()], 30 * SECOND));
 
     let mut first = None;
     let run = simulation.run(|_| async {
@@ -83,7 +83,7 @@ fn a_detector_learns_of_the_exit() {
     let deployment = deployment.serve_watcher(move |watcher| {
         let sender = sender.clone();
         async move {
-            sleep(30 * SECOND).await;
+            sleep(40 * SECOND).await;
             Ok(sender.send(watcher.asked()?.call(4, SECOND).await?)?)
         }
     });
