@@ -5,7 +5,7 @@ EXTENDS Naturals, Sequences, TLC
 
 (*
 --mpcal Desk {
-  import Timer, Timeout, Lease, LeaseGrant, Call, Requests, Replies, FailureDetector;
+  import Timer, Timeout, Lease, LeaseGrant, Call, Requests, Replies, FailureDetector, LossyLink;
 
   \* Writes each resource through one parameter, and reads it through another.
   archetype Aliases(ref start, ref result, ref reset, ref fired, ref lease, ref promise, ref expired, ref out, ref log) {
@@ -23,12 +23,12 @@ EXTENDS Naturals, Sequences, TLC
         done := TRUE;
   }
 
-  \* Answers its requests in pairs, with their positions.
+  \* Answers its requests in pairs, with their positions. Its volatile link must not make it forget its callers.
   \* @durable
-  archetype Pairs(ref requests, ref replies) variables last = 0; {
+  archetype Pairs(ref requests, ref replies, ref net[_]) variables last = 0; {
     p1: last := requests;
     p2: last := requests;
-    p3: replies := 1;
+    p3: replies := 1; net[self] := last;
     p4: replies := 2; goto p1;
   }
 
@@ -42,7 +42,7 @@ EXTENDS Naturals, Sequences, TLC
 
   variables
     service = <<>>; timer = FALSE; leases = <<>>; flags = {}; numbers = {}; requests = 2; orders = 1; faults = 0;
-    due = [j \in 1..2 |-> FALSE]; work = [j \in 1..2 |-> <<>>]; down = [n \in {3, 4, 9} |-> FALSE];
+    due = [j \in 1..2 |-> FALSE]; work = [j \in 1..2 |-> <<>>]; down = [n \in {3, 4, 9} |-> FALSE]; net = [n \in {3} |-> <<>>];
 
   process (aliases = 1) == instance Aliases(ref service, ref service, ref timer, ref timer, ref leases, ref leases,
                                             ref leases, ref flags, ref flags)
@@ -54,8 +54,8 @@ EXTENDS Naturals, Sequences, TLC
   process (jobs = 2) == instance Jobs(ref orders, ref flags, ref due[_], ref work[_])
     mapping orders via Requests({[count |-> 2]}, {order \in [count : Nat] : order.count # self - 2}) mapping flags via Replies
     mapping due[_] via Timer mapping work[_] via Call(ref faults, {1});
-  process (pairs = 3) == instance Pairs(ref requests, ref numbers)
-    mapping requests via Requests({1}) mapping numbers via Replies;
+  process (pairs = 3) == instance Pairs(ref requests, ref numbers, ref net[_])
+    mapping requests via Requests({1}) mapping numbers via Replies mapping net[_] via LossyLink(ref faults);
   process (chatter = 4) == instance Chatter(ref numbers) mapping numbers via Replies;
   process (watcher = 5) == instance Watcher(ref requests, ref flags, ref down[_])
     mapping requests via Requests({4}, {3, 4, 9}) mapping flags via Replies

@@ -46,11 +46,14 @@ impl Emitter<'_> {
             facts.extend(quote!(.private()));
         }
 
-        if overlap::find(self.model, self.normal, &instance.storage).is_some() {
-            // A durable count of open calls would never return to 0 if a crash could lose one of them.
+        if let Some(reply) = overlap::find(self.model, self.normal, &instance.storage) {
             let links: Vec<_> = instance.storage.parameters.iter().filter_map(ParameterStorage::delivery).collect();
-            let has_storage = instance.storage.is_durable || !links.is_empty();
-            let is_durable = has_storage && links.iter().all(|link| *link == Delivery::Durable);
+            let has_only_durable_links = !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
+            let keeps_all_calls = instance.storage.is_durable || has_only_durable_links;
+
+            // A durable count of open calls never returns to 0 if a crash loses one of them, and late replies are then
+            // dropped. That is better than giving a stored request's reply to a caller from after the restart.
+            let is_durable = keeps_all_calls || (reply.is_certain && instance.storage.recovers());
             facts.extend(quote!(.overlapping(#is_durable)));
         }
 
