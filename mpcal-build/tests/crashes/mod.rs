@@ -87,7 +87,7 @@ fn a_restarted_detector_suspects_a_node_that_has_exited() {
 
 #[test]
 fn a_property_may_read_a_constant_pc() {
-    let model = STUCK.replace("====", "Serves == pc[1] = \"serve\"\n====").replace("await requests = \"good\"", "skip");
+    let model = STUCK.replace("====", "Serves == pc[1] = \"serve\"\n====");
     survives_a_crash(&model, "INVARIANT Serves");
 }
 
