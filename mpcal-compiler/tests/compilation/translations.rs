@@ -34,21 +34,29 @@ fn comments_lead_back_to_macros_and_branches() {
     );
     expect![[r#"
               either {
-                \* Receive ( * one * ) number.
-                \* Read link[self] via ReliableLink
-                with (sender \in DOMAIN queue[1]; queue2 = queue[1][sender]) {
-                  queue[1] := [other \in {known \in DOMAIN queue[1] : known # sender \/ Len(queue2) > 1} |->
-                                IF other = sender THEN Tail(queue2) ELSE queue[1][other]];
-                  with (m = Head(queue2)) {
-                    \* Macro Count(m)
-                    n := n + m;
+                either {
+                  \* Receive ( * one * ) number.
+                  \* Read link[self] via ReliableLink
+                  with (sender \in DOMAIN queue[1]; queue2 = queue[1][sender]) {
+                    queue[1] := [other \in {known \in DOMAIN queue[1] : known # sender \/ Len(queue2) > 1} |->
+                                  IF other = sender THEN Tail(queue2) ELSE queue[1][other]];
+                    with (m = Head(queue2)) {
+                      \* Macro Count(m)
+                      n := n + m;
+                    };
                   };
+                } or {
+                  \* Read crash via Crash
+                  await budget > 0;
+                  await ~faultsEnded;
+                  budget := budget - 1;
+                  down := TRUE;
                 };
               } or {
-                \* Read crash via Crash
+                await ~faultsEnded;
                 await budget > 0;
-                budget := budget - 1;
-                down := TRUE;
+                faultsEnded := TRUE;
+                goto l;
               };
     "#]]
     .assert_eq(&excerpt(model.pluscal(), "either", "last:"));
