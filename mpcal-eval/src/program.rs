@@ -339,7 +339,7 @@ impl Program {
     }
 
     /// Returns the terms for which TLC may have had another result so far, in source order. There are none unless the
-    /// specification has [`Dialect::Rust`](crate::spec::Dialect::Rust).
+    /// specification has [`Dialect::Rust`].
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
         self.prototype.run.differences.lock().iter().copied().collect()
