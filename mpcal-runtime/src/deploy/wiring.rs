@@ -166,6 +166,11 @@ pub struct NodeWiring<'a> {
 }
 
 impl<'a> NodeWiring<'a> {
+    /// Returns all variables of the model if its mapping macros run in memory.
+    pub fn variables<M: Wiring>(&self, constants: &M::Constants) -> Result<Option<M>> {
+        self.macro_variables::<M, _>(|| M::new(constants))
+    }
+
     pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
         Self { mode, bindings, count: 0 }
     }

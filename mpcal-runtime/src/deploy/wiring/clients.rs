@@ -214,7 +214,9 @@ impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
     pub fn for_requests(self) -> RequestParameter<'p, 'a, I, R, W> {
         RequestParameter { parameter: self, filter: None, is_declared: false, is_private: false, overlap: None }
     }
+}
 
+impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds the process's only `Requests`. Its only `Replies` has the binding `replies` and the type `A`.
     pub fn requests_with<A: Data>(self, replies: &str) -> Result<Erased<I, R, W>> {
         self.for_requests().requests_with::<A>(replies)

@@ -11,11 +11,6 @@ pub fn initial_value<T>(model: &str, variable: &str, evaluate: impl FnOnce() -> 
 }
 
 impl NodeWiring<'_> {
-    /// Returns all variables of the model if its mapping macros run in memory.
-    pub fn variables<M: Wiring>(&self, constants: &M::Constants) -> Result<Option<M>> {
-        self.macro_variables::<M, _>(|| M::new(constants))
-    }
-
     /// Returns the result of `evaluate` if the mapping macros run in memory. Otherwise evaluates nothing, because the
     /// initial values may depend on checker-only constants.
     pub fn macro_variables<M: Wiring, V>(&self, evaluate: impl FnOnce() -> Eval<V>) -> Result<Option<V>> {
