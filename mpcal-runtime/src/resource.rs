@@ -41,9 +41,9 @@ pub use local::timer::Timer;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
-#[cfg(feature = "tls")]
-pub use net::mailbox::Tls;
 pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
+#[cfg(feature = "tls")]
+pub use net::mailbox::{Tls, TlsProfile, TlsVerifiers};
 pub use net::peers::Peers;
 pub use net::rpc::{Responder, Rpc};
 pub use net::secret::{FrameKey, Secret};

@@ -251,7 +251,9 @@ impl Section {
 
     /// Returns the `either` and `with` choices that the critical section has made so far. Each is a pair: the index of
     /// the alternative taken, and the number of alternatives.
-    pub(crate) fn choices(&self) -> &[(usize, usize)] {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn choices(&self) -> &[(usize, usize)] {
         self.chooser.choices()
     }
 

@@ -98,7 +98,7 @@ mod wire;
 
 pub use self::builder::MailboxesBuilder;
 #[cfg(feature = "tls")]
-pub use self::tls::Tls;
+pub use self::tls::{Tls, TlsProfile, TlsVerifiers};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -420,6 +420,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns `false` if the message was dropped because it is too large or the outbox is full.
     pub fn try_send(&self, index: &K, message: &M) -> bool {
         self.post(index, message, &FlushBarrier::default())
+    }
+
+    /// Returns `true` while a bulk message to the mailbox `index` is being serialized or written to its connection.
+    #[doc(hidden)]
+    pub fn is_sending_bulk(&self, index: &K) -> bool {
+        self.inner.routes.outboxes().iter().any(|(other, outbox)| other == index && outbox.is_sending_bulk())
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This

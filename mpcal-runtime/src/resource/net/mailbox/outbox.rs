@@ -312,6 +312,10 @@ impl Outbox {
         notify.mark_ready(*position);
     }
 
+    pub(super) fn is_sending_bulk(&self) -> bool {
+        self.queue.lock().bulk.is_some()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         let queue = self.queue.lock();
         queue.messages.is_empty() && queue.bulk.is_none()

@@ -5,16 +5,19 @@
 
 use std::fmt::Display;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
-use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name, WebPkiServerVerifier};
+use rustls::client::danger::ServerCertVerifier;
+use rustls::client::{verify_server_name, WebPkiServerVerifier};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig};
 use tokio::time::Instant;
@@ -41,7 +44,43 @@ enum ClientCheck {
     Skipped,
 }
 
+/// The verifiers of the peers that connect to a node, and of those that it connects to.
+#[doc(hidden)]
+pub type TlsVerifiers = (Arc<dyn ClientCertVerifier>, Arc<dyn ServerCertVerifier>);
+
+/// The algorithms of a configuration, and its rules for certificates. It exposes rustls's types, so it is not stable.
+#[doc(hidden)]
+pub trait TlsProfile: Send + Sync {
+    /// Returns the algorithms. A version of TLS is offered only if it has a cipher suite.
+    fn provider(&self) -> Arc<CryptoProvider>;
+
+    /// Returns verifiers that trust `authorities`. A server's name must be checked last.
+    fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers>;
+}
+
+/// The defaults of rustls.
+struct DefaultProfile;
+
+impl TlsProfile for DefaultProfile {
+    fn provider(&self) -> Arc<CryptoProvider> {
+        Arc::new(rustls::crypto::ring::default_provider())
+    }
+
+    fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers> {
+        let mut roots = RootCertStore::empty();
+        for root in authorities {
+            roots.add(root).map_err(io::Error::other)?;
+        }
+
+        let roots = Arc::new(roots);
+        let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), self.provider()).build();
+        let servers = WebPkiServerVerifier::builder_with_provider(roots, self.provider()).build();
+        Ok((clients.map_err(io::Error::other)?, servers.map_err(io::Error::other)?))
+    }
+}
+
 struct TlsInner {
+    profile: Arc<dyn TlsProfile>,
     /// The name for which all certificates are valid, or `None` if each is valid for its own host.
     name: Option<ServerName<'static>>,
     /// The files, or `None` if the configuration was parsed from memory.
@@ -90,7 +129,11 @@ impl Tls {
         key: impl AsRef<Path>,
         name: &str,
     ) -> io::Result<Self> {
-        Self::read([authority.as_ref(), certificate.as_ref(), key.as_ref()], Some(name))
+        Self::with_profile(
+            [authority.as_ref(), certificate.as_ref(), key.as_ref()],
+            Some(name),
+            Arc::new(DefaultProfile),
+        )
     }
 
     /// Reads the configuration like [`from_files`](Self::from_files), for a cluster in which each node's certificate is
@@ -107,7 +150,7 @@ impl Tls {
         certificate: impl AsRef<Path>,
         key: impl AsRef<Path>,
     ) -> io::Result<Self> {
-        Self::read([authority.as_ref(), certificate.as_ref(), key.as_ref()], None)
+        Self::with_profile([authority.as_ref(), certificate.as_ref(), key.as_ref()], None, Arc::new(DefaultProfile))
     }
 
     /// Makes a [`per_host`](Self::per_host) configuration accept any certificate of the authority from any IP address,
@@ -118,10 +161,13 @@ impl Tls {
         Self(self.0, ClientCheck::Skipped)
     }
 
-    fn read(paths: [&Path; 3], name: Option<&str>) -> io::Result<Self> {
+    /// Reads the configuration like [`from_files`](Self::from_files), or without a name like
+    /// [`per_host`](Self::per_host).
+    #[doc(hidden)]
+    pub fn with_profile(paths: [&Path; 3], name: Option<&str>, profile: Arc<dyn TlsProfile>) -> io::Result<Self> {
         let [authority, certificate, key] = paths.map(Path::to_owned);
         let paths = Parts { authority, certificate, key };
-        Self::new(paths.read()?, Some(paths), name)
+        Self::new(paths.read()?, Some(paths), name, profile)
     }
 
     /// Parses the configuration from the contents of the PEM files that [`from_files`](Self::from_files) takes.
@@ -135,13 +181,20 @@ impl Tls {
             Parts { authority: authority.into(), certificate: certificate.into(), key: key.into() },
             None,
             Some(name),
+            Arc::new(DefaultProfile),
         )
     }
 
-    fn new(pem: Parts<Vec<u8>>, paths: Option<Parts<PathBuf>>, name: Option<&str>) -> io::Result<Self> {
+    fn new(
+        pem: Parts<Vec<u8>>,
+        paths: Option<Parts<PathBuf>>,
+        name: Option<&str>,
+        profile: Arc<dyn TlsProfile>,
+    ) -> io::Result<Self> {
         let name = name.map(server_name).transpose()?;
-        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), name.as_ref())?));
-        let inner = TlsInner { name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() };
+        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), name.as_ref(), &*profile)?));
+        let inner =
+            TlsInner { profile, name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() };
         Ok(Self(Arc::new(inner), ClientCheck::Address))
     }
 
@@ -158,7 +211,7 @@ impl Tls {
         if pem == current.pem {
             return Ok(false);
         }
-        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), self.0.name.as_ref())?);
+        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), self.0.name.as_ref(), &*self.0.profile)?);
         tracing::info!("reloaded the TLS certificate {}", paths.certificate.display());
         Ok(true)
     }
@@ -254,30 +307,31 @@ fn labels(paths: Option<&Parts<PathBuf>>) -> Parts<String> {
 }
 
 impl Credentials {
-    fn new(pem: Parts<Vec<u8>>, labels: &Parts<String>, name: Option<&ServerName<'static>>) -> io::Result<Self> {
-        let mut roots = RootCertStore::empty();
-        for root in certificates(&pem.authority, &labels.authority)? {
-            roots.add(root).map_err(|error| invalid(&labels.authority, error))?;
-        }
-        let (roots, provider) = (Arc::new(roots), Arc::new(rustls::crypto::ring::default_provider()));
-        let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
-        let clients = clients.map_err(|error| invalid(&labels.authority, error))?;
-        let servers = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
-        let servers = servers.map_err(|error| invalid(&labels.authority, error))?;
+    fn new(
+        pem: Parts<Vec<u8>>,
+        labels: &Parts<String>,
+        name: Option<&ServerName<'static>>,
+        profile: &dyn TlsProfile,
+    ) -> io::Result<Self> {
+        let provider = profile.provider();
+        let authorities = certificates(&pem.authority, &labels.authority)?;
+        let (clients, servers) = profile.verifiers(authorities).map_err(|error| invalid(&labels.authority, error))?;
         let chain = certificates(&pem.certificate, &labels.certificate)?;
         let key = PrivateKeyDer::from_pem_slice(&pem.key)
             .map_err(|error| invalid(&labels.key, format!("{error}: expected an unencrypted key in PEM format")))?;
 
         let (own, intermediates) = chain.split_first().expect("a chain has a certificate");
         let now = UnixTime::now();
-        // A node that only connects or only accepts may have a certificate for that role alone.
-        let algorithms = provider.signature_verification_algorithms.all;
-        let verified = ParsedCertificate::try_from(own).and_then(|parsed| {
-            verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, algorithms).or_else(
-                |as_server| clients.verify_client_cert(own, intermediates, now).map(drop).map_err(|_| as_server),
-            )?;
-            name.map_or(Ok(()), |name| verify_server_name(&parsed, name))
-        });
+        let any_name = ServerName::from(Ipv4Addr::UNSPECIFIED);
+        let trusted = match servers.verify_server_cert(own, intermediates, &any_name, &[], now) {
+            Ok(_)
+            | Err(rustls::Error::InvalidCertificate(
+                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
+            )) => Ok(()),
+            // A node that only connects or only accepts may have a certificate for that role alone.
+            Err(as_server) => clients.verify_client_cert(own, intermediates, now).map(drop).map_err(|_| as_server),
+        };
+        let verified = trusted.and_then(|()| name.map_or(Ok(()), |name| check_name(own, name)));
         verified.map_err(|error| match error {
             rustls::Error::InvalidCertificate(fault) => {
                 invalid(&labels.certificate, describe(&fault, &labels.authority, name))
@@ -300,7 +354,8 @@ impl Credentials {
         let client = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .map_err(|error| invalid("protocol versions", error))?
-            .with_webpki_verifier(servers)
+            .dangerous()
+            .with_custom_certificate_verifier(servers)
             .with_client_auth_cert(chain, key)
             .map_err(bad_key)?;
         Ok(Self { pem, connector: Arc::new(client).into(), acceptor: Arc::new(server).into() })
