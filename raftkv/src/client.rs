@@ -303,6 +303,8 @@ impl Client {
 
     /// Runs `command` and returns its outcome. The command is applied at most once, even if it has to be resent.
     ///
+    /// The outcome is not `possible` if the command's ranges have more keys than the server's `--max-txn-range-keys`.
+    ///
     /// # Errors
     /// - [`Error::TooLarge`] if the command exceeds the size limits.
     /// - [`Error::TimedOut`] if no reply arrives in time. A command that writes may still be applied.

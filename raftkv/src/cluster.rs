@@ -11,6 +11,7 @@ use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
 use tokio::task::JoinSet;
 
+use crate::consensus::compaction::GatedSnapshot;
 use crate::consensus::data_directory::DataDirectory;
 use crate::consensus::fate::Fate;
 use crate::consensus::members::Details;
@@ -19,7 +20,7 @@ use crate::consensus::peers::{self, PeerPort};
 use crate::consensus::requests::{Answers, Requests};
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
-use crate::consensus::{heartbeat, join, pacemaker, progress};
+use crate::consensus::{heartbeat, join, pacemaker, probes, progress};
 use crate::defaults;
 use crate::etcd::EtcdGateway;
 use crate::gateway::{Gateway, GatewayContext};
@@ -151,6 +152,7 @@ impl Server {
         let (heartbeat, linger) = heartbeat::start(beat.clone(), beats);
         tasks.spawn(linger);
         tasks.spawn(pacemaker::start(id, &port, &leader, &timer)?);
+        tasks.spawn(probes::start(id, &port, configuration.clone())?);
         tasks.spawn(trigger_early_heartbeats(handle.clone(), beat));
         tasks.spawn(port.clone().follow(configuration.clone()));
         tasks.spawn(join::Lookup::for_member(&port)?.answer(configuration.clone()));
@@ -195,7 +197,7 @@ impl Server {
             term: data.term,
             vote: data.vote,
             log: data.raft_log.log(),
-            snapshot: data.raft_log.snapshot(),
+            snapshot: GatedSnapshot::new(&data.raft_log, handle.port.followers.clone(), &constants),
             held: data.held,
             leader,
             configuration,

@@ -28,6 +28,7 @@
 //! ```
 
 mod addresses;
+mod cipher_suites;
 mod flags;
 mod options;
 
@@ -35,6 +36,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{ensure, Context, Result};
 use mpcal_runtime::host::Address;
@@ -45,7 +47,7 @@ use self::flags::Url;
 pub use self::options::{OptionSpec, Options};
 use crate::defaults::HISTORY;
 use crate::network::{Network, Port, ServerPorts, UNRESOLVED};
-use crate::settings::Settings;
+use crate::settings::{EtcdProfile, Settings};
 use crate::topology::Cluster;
 
 pub use crate::defaults::constants;
@@ -127,7 +129,7 @@ pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
         "{}: a `Cluster` cannot hold the table [options]: load the file with `config::load_settings`",
         path.display()
     );
-    convert(document, path)
+    convert(document, path, EtcdProfile::default())
 }
 
 /// Loads the settings of server `id` from a cluster file. The given `options` take precedence over the file's table
@@ -140,7 +142,7 @@ pub fn load_settings(path: &Path, id: i64, options: &mut Options) -> Result<Sett
     options.check_fits_file()?;
     options.fall_back_on(Options::from_table(&document.options, path).with_context(|| path.display().to_string())?);
     let history = document.history;
-    let (cluster, network) = convert(document, path)?;
+    let (cluster, network) = convert(document, path, options.tls_profile()?)?;
     let count = network.len();
     let ports =
         network.get(&id).with_context(|| format!("{}: there is no server {id}, only 1 to {count}", cluster.source))?;
@@ -169,11 +171,12 @@ fn read(path: &Path) -> Result<Document> {
     Ok(document)
 }
 
-fn convert(document: Document, path: &Path) -> Result<(Cluster, Network)> {
+fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Cluster, Network)> {
     let directory = path.parent().unwrap_or(Path::new(""));
     let secret = document.secret_file.map(|file| secret(&directory.join(file))).transpose()?;
     let tls = document.tls.map(|TlsFiles { authority, certificate, key, name }| {
-        Tls::from_files(directory.join(authority), directory.join(certificate), directory.join(key), &name)
+        let [authority, certificate, key] = [authority, certificate, key].map(|file| directory.join(file));
+        Tls::with_profile([&authority, &certificate, &key], Some(&name), Arc::new(profile))
     });
     let tls = tls.transpose().with_context(|| format!("{}: [tls]", path.display()))?;
     let (mut servers, mut etcd, mut network) = (BTreeMap::new(), BTreeMap::new(), Network::new());

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::future::Future;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,8 +41,11 @@ impl ConnectionLimit {
 /// Accepts connections forever, and runs `serve` for each in its own task.
 ///
 /// For a connection beyond the limit, `serve` also gets the error that it must report to the client.
-pub(crate) async fn serve<E, F>(listener: Listener, limit: ConnectionLimit, serve: impl Fn(Stream, Option<String>) -> F)
-where
+pub(crate) async fn serve<E, F>(
+    listener: Listener,
+    limit: ConnectionLimit,
+    serve: impl Fn(Stream, IpAddr, Option<String>) -> F,
+) where
     E: Display + 'static,
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
@@ -57,7 +61,7 @@ where
         };
         while connections.try_join_next().is_some() {}
         if let Ok(permit) = limit.permits.clone().try_acquire_owned() {
-            let served = serve(stream, None);
+            let served = serve(stream, from.ip(), None);
             connections.spawn(host::task(async move {
                 let _permit = permit;
                 if let Err(error) = served.await {
@@ -73,7 +77,7 @@ where
             tracing::warn!(%from, "refusing clients: {refusal}");
         }
         if let Ok(permit) = refusals.clone().try_acquire_owned() {
-            let refused = host::timeout(REFUSAL_TIMEOUT, serve(stream, Some(refusal)));
+            let refused = host::timeout(REFUSAL_TIMEOUT, serve(stream, from.ip(), Some(refusal)));
             connections.spawn(host::task(async move {
                 let _permit = permit;
                 let _ = refused.await;

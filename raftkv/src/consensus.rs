@@ -3,8 +3,10 @@
 //! Nothing here decides an election or a commit. These modules give the model its links, timers and disk, and give the
 //! rest of the server access to what the model has decided.
 
+pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;
+pub(crate) mod followers;
 pub(crate) mod heartbeat;
 pub(crate) mod join;
 pub(crate) mod members;
@@ -12,6 +14,7 @@ mod migration;
 pub(crate) mod orders;
 pub(crate) mod pacemaker;
 pub(crate) mod peers;
+pub(crate) mod probes;
 pub(crate) mod progress;
 pub(crate) mod raft_log;
 pub(crate) mod requests;

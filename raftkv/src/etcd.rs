@@ -16,7 +16,6 @@ mod maintenance;
 mod members;
 mod port;
 mod range;
-mod range_limit;
 mod retention;
 mod snapshot;
 mod storage;
@@ -146,6 +145,7 @@ impl EtcdGateway {
         tasks.spawn(host::task(retention::run(service.clone())));
         tasks.spawn(host::task(service.watches.clone().run()));
         tasks.spawn(host::task(service.clone().report_exposure()));
+        tasks.spawn(host::task(service.clone().log_applied_changes()));
         let port = Port::new(service);
         for (listener, settings) in listeners {
             tasks.spawn(host::task(port.clone().serve(listener, settings)));

@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,9 +69,10 @@ impl Gateway {
         tasks.spawn(host::task(route_replies(replies, routes.clone())));
         let (service, numbers) = (Arc::new(service), AtomicU64::new(0));
         let limit = ConnectionLimit::new(service.access.max_connections());
-        tasks.spawn(host::task(connections::serve(listener, limit, move |stream, refusal| {
+        tasks.spawn(host::task(connections::serve(listener, limit, move |stream, address, refusal| {
             let connection = ClientConnection {
                 number: numbers.fetch_add(1, Ordering::Relaxed),
+                address,
                 service: service.clone(),
                 routes: routes.clone(),
                 sessions: HashSet::new(),
@@ -101,6 +103,7 @@ async fn route_replies(replies: OutputReceiver<Seq<ReplyRecord>>, routes: Arc<Co
 /// The server side of one client connection.
 struct ClientConnection {
     number: u64,
+    address: IpAddr,
     service: Arc<GatewayContext>,
     routes: Arc<ConnectionRoutes>,
     /// The ids of the client sessions that have sent requests on this connection. When the connection closes, the
@@ -128,7 +131,8 @@ impl ClientConnection {
         }
         let welcome = Welcome { server: service.servers.own, servers: service.servers.sockets().await };
         let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
-        let (reader, writer) = host::timeout(HANDSHAKE_TIMEOUT, handshake).await??;
+        let accepted = host::timeout(HANDSHAKE_TIMEOUT, handshake).await?;
+        let (reader, writer) = accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             biased;
@@ -154,7 +158,9 @@ impl ClientConnection {
                     if !self.sessions.contains(&request.client) {
                         self.register_session(request.client, &responses)?;
                     }
-                    self.service.requests.send(to_current::request(&request)).await;
+                    let mut request = to_current::request(&request);
+                    self.service.access.limit_ranges(&mut request.command, self.address);
+                    self.service.requests.send(request).await;
                 }
                 ClientRequest::Watch(watch) => {
                     let news = wait_for_changes(&handle.machine, watch).await;

@@ -1,6 +1,7 @@
 //! A handle to a running server: read access to its Raft state, and the ways to submit commands and operator requests.
 
 mod changes;
+mod handover;
 pub(crate) mod leases;
 
 use std::sync::{Arc, OnceLock};
@@ -200,6 +201,7 @@ impl Handle {
 
     /// Announces each change of the leader or the term, and has the sessions resend to a new leader. Never returns.
     pub(crate) async fn follow_leadership(self) {
+        let changes = metrics::counter!("etcd_server_leader_changes_seen_total");
         let mut version = 0;
         loop {
             // Every step that changes the term also writes the leader.
@@ -209,6 +211,7 @@ impl Handle {
             if let Some(leader) = now.leader {
                 self.parts.sessions.resend();
                 if has_changed {
+                    changes.increment(1);
                     tracing::info!("member {leader:x} leads term {}", now.term);
                 }
             }

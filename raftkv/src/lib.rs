@@ -21,12 +21,14 @@ mod gateway_access;
 mod handle;
 mod leaderless;
 pub mod network;
+mod range_limit;
 mod read_lease;
 pub mod settings;
 pub mod signal;
 mod state;
 pub mod store;
 pub mod text;
+mod throttle;
 mod topology;
 pub mod wire;
 

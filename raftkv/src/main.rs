@@ -19,6 +19,7 @@ mod bench;
 mod client_arguments;
 mod command;
 mod demo;
+mod logging;
 mod serve;
 mod server_arguments;
 mod snapshot;
@@ -26,7 +27,7 @@ mod transaction;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
-use std::{env, thread};
+use std::thread;
 
 use anyhow::Result;
 use clap::{CommandFactory, Parser};
@@ -54,17 +55,14 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let arguments = Arguments::parse_from(words);
-    if let Some(Command::Server(server)) = &arguments.command {
-        // An error in the options is reported when the server starts. No other thread exists yet.
-        if let Some(level) = server.options().ok().as_ref().and_then(|options| options.text("log-level")) {
-            env::set_var("RUST_LOG", level);
-        }
+    // A server sets up its log once it has read its options.
+    if !matches!(arguments.command, Some(Command::Server(_))) {
+        mpcal_runtime::logging::init();
     }
-    mpcal_runtime::logging::init();
     match runtime().map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
         Ok(code) => code,
         Err(error) => {
-            eprintln!("Error: {error:#}");
+            logging::fatal(&error);
             let timed_out = matches!(error.downcast_ref(), Some(Error::TimedOut));
             ExitCode::from(if timed_out { TIMED_OUT } else { FAILURE })
         }

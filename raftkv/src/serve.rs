@@ -1,22 +1,21 @@
 //! `raftkv server`: runs one server of a cluster in this process.
 
+mod process;
+mod recorder;
+mod shutdown;
+
 use std::env;
-use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
-use metrics_exporter_prometheus::PrometheusBuilder;
 use mpcal_runtime::Error;
 use raftkv::cluster::Server;
 use raftkv::config;
 use raftkv::settings::Settings;
 
-use crate::server_arguments;
+use crate::{logging, server_arguments};
 
 /// The number of file descriptors that are kept for the log, the peers, health checks and refused clients.
 const RESERVED_DESCRIPTORS: u64 = 256;
-/// The interval at which the samples of histograms are summarized, so that they do not pile up between scrapes.
-const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Runs a server until it receives a shutdown signal or fails.
 pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
@@ -25,6 +24,7 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
         Some((path, id)) => config::load_settings(path, id, &mut options)?,
         None => options.settings()?,
     };
+    logging::init(&options)?;
     options.notices().iter().for_each(|notice| tracing::warn!("{notice}"));
     for (variable, _) in env::vars_os().filter(|_| arguments.config.is_some()) {
         if variable.as_encoded_bytes().starts_with(b"ETCD_") {
@@ -33,16 +33,17 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
     }
     settings.consensus.step_log.clone_from(&arguments.step_log);
     fit_descriptor_limit(&mut settings);
-    record_metrics(&mut settings, arguments.metrics_address())?;
+    recorder::install(&mut settings, arguments.metrics_address())?;
     let mut server = Server::start(&settings).await?;
     let name = arguments.id.map_or(settings.consensus.name.clone(), |id| id.to_string());
-    let ready = format!("server {name} is ready: {}", addresses(&settings));
-    server.node().when_ready(move || {
-        eprintln!("{ready}");
-        notify_systemd();
-    });
-    server.node().run().await.map_err(without_step)?;
-    eprintln!("server {name} has shut down; all data is on disk");
+
+    let shutdown = shutdown::requested(server.handle.clone(), settings.consensus.election_timeout)
+        .context("cannot listen for termination signals")?;
+    logging::status(&format!("server {name} is ready: {}", addresses(&settings)));
+    notify_systemd();
+
+    server.node().run_until(shutdown).await.map_err(without_step)?;
+    logging::status(&format!("server {name} has shut down; all data is on disk"));
     Ok(())
 }
 
@@ -83,29 +84,6 @@ fn fit_descriptor_limit(settings: &mut Settings) {
             "accepting at most {available} connections of a protocol, because `ulimit -Hn` is {descriptors}"
         );
     }
-}
-
-/// Records the runtime's metrics, adds them to `/metrics`, and also serves them on `address`.
-fn record_metrics(settings: &mut Settings, address: Option<&str>) -> Result<()> {
-    let recorder = match address {
-        Some(address) => {
-            let built = PrometheusBuilder::new().with_http_listener(config::address(address)?).build();
-            let (recorder, exporter) = built.with_context(|| format!("cannot serve metrics on {address}"))?;
-            tokio::spawn(exporter);
-            recorder
-        }
-        None => PrometheusBuilder::new().build_recorder(),
-    };
-    let (page, upkeep) = (recorder.handle(), recorder.handle());
-    metrics::set_global_recorder(recorder).context("cannot record metrics")?;
-    settings.api.metrics = Some(Arc::new(move || page.render()));
-    tokio::spawn(async move {
-        loop {
-            tokio::time::sleep(UPKEEP_INTERVAL).await;
-            upkeep.run_upkeep();
-        }
-    });
-    Ok(())
 }
 
 /// Tells systemd that the server is ready. etcd's units have `Type=notify`.

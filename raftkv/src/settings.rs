@@ -11,6 +11,7 @@ pub use self::consensus::{ConsensusSettings, InitialMember};
 pub(crate) use self::exposure::is_loopback;
 pub use self::storage::{AutoCompaction, StorageSettings};
 pub use self::tls::ClientTls;
+pub(crate) use self::tls::EtcdProfile;
 
 /// The settings of one server.
 #[derive(Clone)]

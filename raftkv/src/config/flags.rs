@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, ensure, Context, Result};
@@ -113,7 +114,8 @@ impl Options {
                 Ok(None)
             }
             [Some(authority), Some(certificate), Some(key)] => {
-                let tls = Tls::per_host(authority, certificate, key).context("cannot use the peer certificate")?;
+                let tls = Tls::with_profile([&authority, &certificate, &key], None, Arc::new(self.tls_profile()?))
+                    .context("cannot use the peer certificate")?;
                 Ok(Some(if skips_names { tls.any_client_address() } else { tls }))
             }
             _ => bail!("https peer URLs need --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"),
@@ -201,7 +203,10 @@ impl Options {
         api.allow_anonymous = self.is_on("allow-anonymous")?;
         api.token_ttl = self.number("auth-token-ttl", 1..=u32::MAX.into())?.map_or(api.token_ttl, Duration::from_secs);
         api.bcrypt_cost = self.number("bcrypt-cost", 4..=31)?.unwrap_or(api.bcrypt_cost);
-        self.parse("log-level", |text| choice(text, ["debug", "info", "warn", "error"]))?;
+        self.parse("log-level", |text| choice(text, ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]))?;
+        self.parse("log-format", |text| choice(text, ["console", "json"]))?;
+        self.parse("logger", |text| choice(text, ["zap", "capnslog"]))?;
+        self.is_on("debug")?;
         Ok(())
     }
 
@@ -223,18 +228,25 @@ impl Options {
         listeners.collect()
     }
 
-    fn client_tls(&self) -> Result<Option<ClientTls>> {
+    fn client_tls(&mut self) -> Result<Option<ClientTls>> {
+        let profile = self.tls_profile()?;
         let (authority, names_users) = (self.path("trusted-ca-file"), self.is_on("client-cert-auth")?);
         ensure!(authority.is_some() || !names_users, "--client-cert-auth needs --trusted-ca-file");
         let tls = match (self.path("cert-file"), self.path("key-file")) {
             (None, None) if authority.is_none() => return Ok(None),
-            (Some(certificate), Some(key)) => ClientTls::from_files(&certificate, &key, authority.as_deref())?,
+            (Some(certificate), Some(key)) => {
+                ClientTls::with_profile(&certificate, &key, authority.as_deref(), profile)?
+            }
             _ => bail!("TLS for clients needs both --cert-file and --key-file"),
         };
         Ok(Some(if names_users { tls.with_common_name_as_user() } else { tls }))
     }
 
-    fn is_on(&self, name: &str) -> Result<bool> {
+    /// Returns `true` if the Boolean option `name` is set and true.
+    ///
+    /// # Errors
+    /// Fails if the option's value is not a Boolean.
+    pub fn is_on(&self, name: &str) -> Result<bool> {
         Ok(self.parse(name, boolean)?.unwrap_or(false))
     }
 

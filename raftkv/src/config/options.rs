@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, bail, ensure, Context, Result};
+use anyhow::{anyhow, bail, Context, Result};
 
 /// The description of an option.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +47,6 @@ const NO_NAME_FILTER: &str = "use an authority that signs only the certificates 
 const NO_HASH_CHECK: &str =
     "raftkv verifies its log's checksums at start, but does not compare hashes between members; \
                              `etcdctl endpoint hashkv` does";
-const ONE_LOG: &str = "raftkv logs plain text to standard error";
 
 #[rustfmt::skip]
 const OPTIONS: &[OptionSpec] = &[
@@ -81,6 +80,9 @@ const OPTIONS: &[OptionSpec] = &[
     option(Always, "key-file", "FILE", "The private key for https client URLs"),
     option(Always, "trusted-ca-file", "FILE", "The authority that must have signed each client's certificate"),
     option(Always, "client-cert-auth", "BOOL", "Take the common name of a client's certificate as its user name"),
+    option(Always, "tls-min-version", "TLS1.2|TLS1.3", "The oldest version for clients and members [default: TLS1.2]"),
+    option(Always, "tls-max-version", "TLS1.2|TLS1.3", "The newest version for clients and members [default: TLS1.3]"),
+    option(Always, "cipher-suites", "NAMES", "The suites of TLS 1.2 for clients and members [default: all]"),
     option(WithoutFile, "peer-cert-file", "FILE", "The certificate chain for https peer URLs"),
     option(WithoutFile, "peer-key-file", "FILE", "The private key for https peer URLs"),
     option(WithoutFile, "peer-trusted-ca-file", "FILE", "The authority that signs the members' certificates"),
@@ -90,7 +92,14 @@ const OPTIONS: &[OptionSpec] = &[
     option(Always, "allow-anonymous", "BOOL", "Admit etcd clients without credentials although there is a secret"),
     option(Always, "auth-token-ttl", "SECONDS", "The time after which an unused token expires [default: 300]"),
     option(Always, "bcrypt-cost", "N", "The cost of new password hashes [default: 10]"),
-    option(Always, "log-level", "LEVEL", "debug, info, warn or error; overrides RUST_LOG"),
+    option(Always, "log-level", "LEVEL", "debug, info, warn, error, panic or fatal; overrides RUST_LOG"),
+    option(Always, "log-format", "console|json", "The format of the log [default: console]"),
+    option(Always, "log-outputs", "OUTPUTS", "Where to log: stderr, stdout or files, with commas [default: stderr]"),
+    option(Always, "enable-log-rotation", "BOOL", "Rotate the files in --log-outputs"),
+    option(Always, "log-rotation-config-json", "JSON", "The keys maxsize (MiB), maxage (days), maxbackups and compress"),
+    option(Always, "logger", "zap|capnslog", "With zap, the default of --log-format is json"),
+    option(Always, "log-output", "OUTPUTS", "An older name of --log-outputs"),
+    option(Always, "debug", "BOOL", "An older form of --log-level debug"),
 
     option(Ignored, "max-snapshots", "N", NO_BACKEND),
     option(Ignored, "max-wals", "N", NO_BACKEND),
@@ -103,17 +112,13 @@ const OPTIONS: &[OptionSpec] = &[
     option(Ignored, "initial-election-tick-advance", "BOOL", "raftkv always waits for one election timeout"),
     option(Ignored, "warning-apply-duration", "DURATION", "raftkv does not log slow requests"),
     option(Ignored, "warning-unary-request-duration", "DURATION", "raftkv does not log slow requests"),
-    option(Ignored, "logger", "NAME", ONE_LOG),
+    option(Ignored, "log-package-levels", "LEVELS", "RUST_LOG sets the levels of raftkv's modules"),
     option(Ignored, "initial-corrupt-check", "BOOL", NO_HASH_CHECK),
     option(Only(&["InitialCorruptCheck=true", "InitialCorruptCheck=false"]), "feature-gates", "GATES", NO_HASH_CHECK),
-    option(Only(&["stderr", "default"]), "log-outputs", "OUTPUTS", ONE_LOG),
-    option(Only(&["console"]), "log-format", "FORMAT", ONE_LOG),
     option(Only(&["basic", "extensive"]), "metrics", "LEVEL", "/metrics always has all metrics"),
     option(Only(&["true"]), "pre-vote", "BOOL", "raftkv always holds a pre-vote"),
     option(Only(&["true"]), "strict-reconfig-check", "BOOL", "the checks of membership changes cannot be turned off"),
     option(Only(&["simple"]), "auth-token", "TYPE", "raftkv signs its own tokens, which every member accepts"),
-    option(Only(&["TLS1.2"]), "tls-min-version", "VERSION", "raftkv offers TLS 1.2 and 1.3"),
-    option(Only(&["TLS1.3"]), "tls-max-version", "VERSION", "raftkv offers TLS 1.2 and 1.3"),
     option(Only(&["false"]), "enable-v2", "BOOL", "raftkv has only the v3 API"),
     option(Only(&["false"]), "enable-pprof", "BOOL", "raftkv has no Go profiler"),
     option(Only(&["false"]), "auto-tls", "BOOL", NO_AUTO_TLS),
@@ -129,7 +134,6 @@ const OPTIONS: &[OptionSpec] = &[
     option(Refused, "discovery-srv", "DOMAIN", NO_DISCOVERY),
     option(Refused, "discovery-endpoints", "URLS", NO_DISCOVERY),
     option(Refused, "discovery-token", "TEXT", NO_DISCOVERY),
-    option(Refused, "cipher-suites", "NAMES", "raftkv offers only AEAD suites with forward secrecy"),
     option(Refused, "client-crl-file", "FILE", "revoke the user's roles, or replace the authority"),
     option(Refused, "peer-crl-file", "FILE", "replace the authority"),
     option(Refused, "client-cert-allowed-hostname", "NAMES", NO_NAME_FILTER),
@@ -220,7 +224,6 @@ impl Options {
                 _ => bail!("{origin} must be a string, an integer or a Boolean"),
             };
             let name = key.replace('_', "-");
-            ensure!(name != "log-level", "{origin} is available only as a flag");
             options.set(&name, Value { text, origin, base: path.parent().map(Into::into).unwrap_or_default() })?;
         }
         options.check_fits_file()?;
@@ -278,7 +281,9 @@ impl Options {
     }
 
     pub(super) fn notice(&mut self, notice: String) {
-        self.notices.push(notice);
+        if !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
     }
 
     /// Returns the value of an option.

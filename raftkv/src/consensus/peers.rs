@@ -17,6 +17,7 @@ use mpcal_runtime::value::{Function, Str};
 use mpcal_runtime::{Durability, Identity, MappingMacro, Section, StepResult};
 use tokio::time::Instant;
 
+use super::followers::Followers;
 use super::forbidden;
 use super::members::Details;
 use crate::raft::{self, Configuration, Envelope, Message};
@@ -50,6 +51,7 @@ pub(crate) struct PeerPort {
     pub file: Arc<BTreeMap<i64, InitialMember>>,
     /// The greatest id among the founding members that a client of raftkv's own protocol can be redirected to.
     pub founders: Arc<AtomicI64>,
+    pub followers: Followers,
 }
 
 impl PeerPort {
@@ -62,7 +64,15 @@ impl PeerPort {
         let peers = file.iter().map(|(id, member)| (*id, member.peers.clone())).collect();
         let clients = file.iter().filter_map(|(id, member)| Some((*id, member.clients.clone()?))).collect();
         let channels = Arc::downgrade(channels);
-        Self { channels, peers, clients, config, file: Arc::new(file), founders: Arc::default() }
+        Self {
+            channels,
+            peers,
+            clients,
+            config,
+            file: Arc::new(file),
+            founders: Arc::default(),
+            followers: Followers::default(),
+        }
     }
 
     /// Returns the port, for opening a link on one of its channels. Fails if the server has stopped.
@@ -143,6 +153,7 @@ pub(crate) struct Outbox {
     mailboxes: Mailboxes<i64, Packet>,
     peers: Peers<i64>,
     addresses: (Str, Str),
+    followers: Followers,
 }
 
 /// Opens the link of server `id`, whose own addresses are in `own`.
@@ -166,7 +177,12 @@ pub(crate) fn link(
         .open()?;
     let clients = own.clients.as_ref().map(Address::to_string).unwrap_or_default();
     let addresses = (own.peers.to_string().into(), clients.into());
-    let outbox = Outbox { mailboxes: mailboxes.clone(), peers: port.peers.clone(), addresses };
+    let outbox = Outbox {
+        mailboxes: mailboxes.clone(),
+        peers: port.peers.clone(),
+        addresses,
+        followers: port.followers.clone(),
+    };
     Ok((Inbox { mailboxes, port: port.clone(), settled: settled.clone(), warned: None }, outbox))
 }
 
@@ -191,6 +207,9 @@ impl MappingMacro for Inbox {
         }
         if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none() {
             self.port.learn(from, envelope.cluster != 0 && !is_foreign, peers.as_str(), clients.as_str());
+        }
+        if !is_foreign {
+            self.port.followers.observe(&envelope.message);
         }
         Ok(envelope)
     }
@@ -217,6 +236,12 @@ impl MappingMacro for Outbox {
 
     fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
         for (to, envelope) in envelopes.iter().filter(|(to, _)| self.peers.get(to).is_some()) {
+            if let Message::InstallSnapshot { term, snapshot, .. } = &envelope.message {
+                if !self.followers.admit_snapshot(to, *term, snapshot.index, self.mailboxes.is_sending_bulk(&to)) {
+                    continue;
+                }
+            }
+
             let (peers, clients) = self.addresses.clone();
             self.mailboxes.write(section, &to, (peers, clients, envelope.clone()))?;
         }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use metrics::Counter;
 use mpcal_runtime::host;
 use mpcal_runtime::resource::InputSender;
 use mpcal_runtime::value::Seq;
@@ -39,6 +40,18 @@ pub(crate) struct Sessions {
     /// The callers that wait for the next read index.
     readers: Mutex<Vec<oneshot::Sender<()>>>,
     has_readers: Notify,
+    failed_proposals: Counter,
+}
+
+/// A guard that counts a write which ends without an outcome, even if its caller has given up.
+struct Proposal<'s>(Option<&'s Counter>);
+
+impl Drop for Proposal<'_> {
+    fn drop(&mut self) {
+        if let Some(failures) = self.0 {
+            failures.increment(1);
+        }
+    }
 }
 
 /// A session that receives its replies until it is dropped.
@@ -58,7 +71,8 @@ impl Sessions {
     /// Creates a pool whose sessions write to `requests`. `constants` must describe a single server.
     pub(crate) fn new(constants: Arc<Constants>, requests: InputSender<Request>) -> Self {
         let (routes, idle, readers) = Default::default();
-        Self { constants, requests, routes, idle, readers, has_readers: Notify::new() }
+        let failed_proposals = metrics::counter!("etcd_server_proposals_failed_total");
+        Self { constants, requests, routes, idle, readers, has_readers: Notify::new(), failed_proposals }
     }
 
     /// Passes replies to their sessions.
@@ -78,6 +92,7 @@ impl Sessions {
 
     /// Runs `command` at most once, and returns its outcome after this server has applied it.
     pub(crate) async fn run(&self, command: Command) -> Result<Outcome, Error> {
+        let mut proposal = Proposal((!command.reads).then_some(&self.failed_proposals));
         let deadline = host::now() + COMMAND_TIMEOUT;
         let idle = self.idle.lock().pop();
         let mut routed = match idle {
@@ -88,6 +103,7 @@ impl Sessions {
         routed.session.begin(command);
         let outcome = routed.session.finish(&self.requests, deadline).await?;
         self.idle.lock().push(routed);
+        proposal.0.take_if(|_| outcome.is_some());
         outcome.ok_or(Error::Forgotten)
     }
 

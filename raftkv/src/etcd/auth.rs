@@ -10,12 +10,14 @@
 //! An empty store has authentication disabled, so before any check, a server recovers its own store. A server that is
 //! joining also catches up with the leader, if it knows one.
 
+mod audit;
 pub(super) mod needs;
 mod policy;
 mod service;
 mod token;
 
 use std::future::Future;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -26,6 +28,7 @@ use parking_lot::RwLock;
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
+use self::audit::Audit;
 pub(super) use self::needs::Need;
 use self::policy::{Policy, User};
 pub use self::token::bootstrap_password;
@@ -52,6 +55,7 @@ pub(crate) struct AuthState {
     /// The last policy that was decoded, with the version of its entry.
     policy: RwLock<(i64, Arc<Policy>)>,
     tokens: TokenUses,
+    audit: Audit,
     /// The permits for hashing passwords. Logins must not take all cores from the server.
     hashers: Arc<Semaphore>,
     /// `true` once the server has recovered its store, and has applied the entry that binds it to its disk.
@@ -64,6 +68,7 @@ impl Default for AuthState {
         Self {
             policy: RwLock::default(),
             tokens: TokenUses::default(),
+            audit: Audit::default(),
             hashers: Semaphore::new(cores.div_ceil(2)).into(),
             has_joined: AtomicBool::new(false),
         }
@@ -104,11 +109,27 @@ pub(super) struct Caller {
     certificate: Certificate,
     /// Set once the token has been accepted. A token does not expire during a call, which may be a long stream.
     is_accepted: OnceLock<()>,
+    /// Set once the call is a running stream.
+    is_established: OnceLock<()>,
+    address: IpAddr,
 }
 
 impl Caller {
-    pub(super) fn new(token: Option<HeaderValue>, certificate: Certificate) -> Self {
-        Self { token: token.filter(|token| !token.is_empty()), certificate, is_accepted: OnceLock::new() }
+    pub(super) fn new(token: Option<HeaderValue>, certificate: Certificate, address: IpAddr) -> Self {
+        let token = token.filter(|token| !token.is_empty());
+        Self { token, certificate, address, is_accepted: OnceLock::new(), is_established: OnceLock::new() }
+    }
+
+    /// Returns the same credentials, which have yet to be accepted.
+    pub(super) fn for_new_call(&self) -> Self {
+        Self::new(self.token.clone(), self.certificate.clone(), self.address)
+    }
+
+    /// Marks an authorized call as a running stream, which outlives its user's password but not the user's permissions.
+    pub(super) fn establish_stream(&self) {
+        if self.is_accepted.get().is_some() {
+            self.is_established.get_or_init(|| ());
+        }
     }
 }
 
@@ -126,6 +147,11 @@ pub(super) struct Clearance {
 }
 
 impl Clearance {
+    /// Marks the call as [a running stream](Caller::establish_stream).
+    pub(super) fn establish_stream(&self) {
+        self.call.caller.establish_stream();
+    }
+
     /// Checks the call again if the policy has changed.
     pub(super) fn renew(&mut self, service: &EtcdService) -> Result<(), EtcdError> {
         self.version = service.reauthorize(&self.call.caller, &self.call.needs, self.version)?;
@@ -272,7 +298,8 @@ impl EtcdService {
 
     fn check(&self, store: &Store, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
         let (version, policy) = self.auth.policy(store);
-        if needs.is_empty() {
+        let is_certified = caller.certificate.is_verified && caller.token.is_none();
+        if needs.is_empty() || (is_certified && needs == [Need::Identity]) {
             return Ok(version);
         }
         if policy.is_enabled {
@@ -290,7 +317,9 @@ impl EtcdService {
     fn user<'p>(&self, policy: &'p Policy, caller: &Caller) -> Result<(&'p str, &'p User), EtcdError> {
         let find = |name: &str| policy.users.get_key_value(name).map(|(name, user)| (name.as_str(), user));
         match self.claims(caller, &Secret::new(policy.token_key))? {
-            Some(claims) => find(&claims.user).filter(|(_, user)| user.stamp == claims.stamp).ok_or(INVALID_TOKEN),
+            Some(claims) => find(&claims.user)
+                .filter(|(_, user)| user.stamp == claims.stamp || caller.is_established.get().is_some())
+                .ok_or(INVALID_TOKEN),
             None => find(caller.certificate.user.as_ref().ok_or(USER_EMPTY)?).ok_or(PERMISSION_DENIED),
         }
     }
@@ -300,7 +329,7 @@ impl EtcdService {
         let Some(token) = &caller.token else { return Ok(None) };
         let token = token.as_bytes();
         let (claims, id) = Claims::verify(token.strip_prefix(b"Bearer ").unwrap_or(token), key).ok_or(INVALID_TOKEN)?;
-        if !self.auth.tokens.renew(id, &claims, self.settings.api.token_ttl, caller.is_accepted.get().is_some()) {
+        if !self.auth.tokens.renew(id, &claims, self.settings.api.token_ttl) && caller.is_accepted.get().is_none() {
             return Err(INVALID_TOKEN);
         }
         caller.is_accepted.get_or_init(|| ());

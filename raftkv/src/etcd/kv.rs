@@ -15,6 +15,7 @@ use super::error::{
 };
 use super::{range, transaction, EtcdService, COMMAND_TIMEOUT};
 use crate::raft::{Action, Command, Failure, Outcome, Store};
+use crate::range_limit;
 use crate::{defaults, state, store};
 
 #[tonic::async_trait]
@@ -131,7 +132,15 @@ impl EtcdService {
     }
 
     async fn write_transaction(&self, request: &TxnRequest, command: Command) -> Result<TxnResponse, Status> {
-        self.check_range_keys(&command)?;
+        let count = range_limit::key_count(&command, || self.state.now());
+        let limit = self.settings.api.max_txn_range_keys;
+        if count > limit {
+            return Err(Status::invalid_argument(format!(
+                "raftkv: the ranges in this writing transaction have {count} keys, but --max-txn-range-keys is {limit}: \
+                 read them with separate requests"
+            )));
+        }
+
         // A compaction may follow the command at once, so keep a store that still has the revisions to read.
         let reads_past = transaction::any(request, |op| matches!(op, Operation::RequestRange(r) if r.revision != 0));
         let before = if reads_past { Some(self.linearizable_store().await?) } else { None };

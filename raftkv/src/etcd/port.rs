@@ -14,6 +14,7 @@ mod watch_access;
 
 use std::convert::Infallible;
 use std::future::Future;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -69,6 +70,7 @@ pub(super) struct Port {
 /// The state that all requests of one connection share.
 struct Connection {
     port: Arc<Port>,
+    address: IpAddr,
     certificate: Certificate,
     monitoring_only: bool,
     /// The error for every request, if the connection exceeds the limit.
@@ -89,18 +91,20 @@ impl Port {
             true => ConnectionLimit::new(self.service.settings.api.max_connections.min(64)),
             false => self.connections.clone(),
         };
-        let serve = move |stream, refusal| self.clone().serve_connection(stream, settings.clone(), refusal);
+        let serve =
+            move |stream, address, refusal| self.clone().serve_connection(stream, address, settings.clone(), refusal);
         connections::serve(listener, limit, serve).await;
     }
 
     async fn serve_connection(
         self: Arc<Self>,
         stream: Stream,
+        address: IpAddr,
         listener: ClientListener,
         refusal: Option<String>,
     ) -> Result<()> {
         let (mut stream, user) = match &listener.tls {
-            Some(tls) => host::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream)).await??,
+            Some(tls) => host::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream, address)).await??,
             None => (stream, None),
         };
         let mut start = [0; HTTP2_START.len()];
@@ -110,6 +114,7 @@ impl Port {
         let api = &self.service.settings.api;
         let connection = Arc::new(Connection {
             port: self.clone(),
+            address,
             certificate: Certificate { is_verified: listener.verifies_clients(), user: user.map(Into::into) },
             monitoring_only: listener.monitoring_only,
             refusal,

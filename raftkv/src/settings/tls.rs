@@ -2,6 +2,12 @@
 //!
 //! The files are read again before a handshake, so a renewed certificate needs no restart.
 
+mod ecdsa;
+mod leaf;
+mod profile;
+mod verifier;
+
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,19 +15,23 @@ use std::{fs, io};
 
 use anyhow::{ensure, Context, Result};
 use mpcal_runtime::host::{self, Stream};
+use mpcal_runtime::resource::TlsProfile;
 use parking_lot::Mutex;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConfig};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{CertificateError, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
-use yasna::{ASN1Result, Tag};
+
+use self::leaf::Leaf;
+pub(crate) use self::profile::EtcdProfile;
+use self::verifier::Verifier;
+use crate::throttle::Throttle;
 
 /// The shortest interval at which handshakes read the files again.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-/// The object identifier of the common name attribute.
-const COMMON_NAME: [u64; 4] = [2, 5, 4, 3];
 
 /// The TLS configuration of a port for etcd clients. Clones share the loaded files.
 #[derive(Clone)]
@@ -30,12 +40,14 @@ pub struct ClientTls {
     loaded: Arc<Mutex<Loaded>>,
     /// `true` if the common name of a client's certificate is its user name.
     names_users: bool,
+    refusals: Arc<Throttle>,
 }
 
 struct Files {
     certificate: PathBuf,
     key: PathBuf,
     authority: Option<PathBuf>,
+    profile: EtcdProfile,
 }
 
 struct Loaded {
@@ -52,10 +64,25 @@ impl ClientTls {
     /// # Errors
     /// Fails if a file cannot be read or is invalid, or if the key does not belong to the certificate.
     pub fn from_files(certificate: &Path, key: &Path, authority: Option<&Path>) -> Result<Self> {
-        let files = Files { certificate: certificate.into(), key: key.into(), authority: authority.map(Into::into) };
+        Self::with_profile(certificate, key, authority, EtcdProfile::default())
+    }
+
+    pub(crate) fn with_profile(
+        certificate: &Path,
+        key: &Path,
+        authority: Option<&Path>,
+        profile: EtcdProfile,
+    ) -> Result<Self> {
+        let files =
+            Files { certificate: certificate.into(), key: key.into(), authority: authority.map(Into::into), profile };
         let contents = files.read()?;
         let loaded = Loaded { acceptor: files.parse(&contents)?, contents, read_at: None };
-        Ok(Self { files: Arc::new(files), loaded: Arc::new(Mutex::new(loaded)), names_users: false })
+        Ok(Self {
+            files: Arc::new(files),
+            loaded: Arc::new(Mutex::new(loaded)),
+            names_users: false,
+            refusals: Arc::default(),
+        })
     }
 
     /// Makes the common name of a client's certificate its user name.
@@ -69,12 +96,29 @@ impl ClientTls {
     }
 
     /// Performs the server's side of the handshake. Returns the encrypted stream and the user that the client's
-    /// certificate names.
-    pub(crate) async fn accept(&self, stream: Stream) -> io::Result<(Stream, Option<String>)> {
-        let stream = self.acceptor().accept(stream).await?;
+    /// certificate names. Logs the reason if the handshake with the client at `from` fails.
+    pub(crate) async fn accept(&self, stream: Stream, from: IpAddr) -> io::Result<(Stream, Option<String>)> {
+        let stream = self.acceptor().accept(stream).await.inspect_err(|error| self.log_refusal(error, from))?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).filter(|_| self.names_users);
-        let user = certificate.and_then(|certificate| common_name(certificate).ok()?);
+        let user = certificate.and_then(|certificate| Leaf::new(certificate).common_name());
         Ok((Stream::new(stream), user))
+    }
+
+    fn log_refusal(&self, error: &io::Error, from: IpAddr) {
+        // A connection that merely closes, such as a load balancer's check, has no TLS error.
+        let Some(error) = error.get_ref().and_then(|error| error.downcast_ref()) else { return };
+        let reason = match error {
+            rustls::Error::NoCertificatesPresented => "it has sent no certificate that --trusted-ca-file covers".into(),
+            rustls::Error::InvalidCertificate(fault) => match fault {
+                CertificateError::Expired => "its certificate has expired".into(),
+                CertificateError::NotValidYet => "its certificate is not valid yet".into(),
+                CertificateError::InvalidPurpose => "its certificate lacks the extended key usage clientAuth".into(),
+                CertificateError::UnknownIssuer => "its certificate's authority is not in --trusted-ca-file".into(),
+                other => format!("its certificate is invalid: {other}"),
+            },
+            other => other.to_string(),
+        };
+        self.refusals.warn(format!("the TLS handshake with the client at {from} has failed: {reason:.300}"));
     }
 
     fn acceptor(&self) -> TlsAcceptor {
@@ -107,25 +151,27 @@ impl Files {
     }
 
     fn parse(&self, [certificate, key, authority]: &[Vec<u8>; 3]) -> Result<TlsAcceptor> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = self.profile.provider();
         let clients = match &self.authority {
             Some(path) => {
-                let mut roots = RootCertStore::empty();
-                for root in certificates(authority, path)? {
-                    roots.add(root).with_context(|| format!("{} has an invalid certificate", path.display()))?;
-                }
-                WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build()?
+                let verifier = Verifier::new(certificates(authority, path)?);
+                Arc::new(verifier.with_context(|| format!("{} has an invalid certificate", path.display()))?)
             }
             None => WebPkiClientVerifier::no_client_auth(),
         };
         let (chain, key_path) = (certificates(certificate, &self.certificate)?, self.key.display());
         let key = PrivateKeyDer::from_pem_slice(key)
             .with_context(|| format!("{key_path} has no unencrypted private key in PEM format"))?;
+
+        // rustls parses the leaf to compare it with the key.
+        let mut identity = CertifiedKey::from_der(vec![Leaf::new(&chain[0]).normalized], key, &provider)
+            .with_context(|| format!("cannot use the key {key_path} with {}", self.certificate.display()))?;
+        identity.cert = chain;
+
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(clients)
-            .with_single_cert(chain, key)
-            .with_context(|| format!("cannot use the key {key_path} with {}", self.certificate.display()))?;
+            .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Arc::new(config).into())
     }
@@ -136,29 +182,4 @@ fn certificates(pem: &[u8], path: &Path) -> Result<Vec<CertificateDer<'static>>>
     let parsed = parsed.with_context(|| format!("{} is not in PEM format", path.display()))?;
     ensure!(!parsed.is_empty(), "{} has no certificate in PEM format", path.display());
     Ok(parsed)
-}
-
-/// Returns the last common name in the subject of an X.509 certificate (RFC 5280, section 4.1).
-fn common_name(certificate: &[u8]) -> ASN1Result<Option<String>> {
-    let items = |der: &[u8]| yasna::parse_der(der, |reader| reader.collect_sequence_of(|item| item.read_tagged_der()));
-    let parts = yasna::parse_der(certificate, |reader| reader.collect_sequence_of(|part| part.read_der()))?;
-    let fields = items(parts.first().map_or(&[], Vec::as_slice))?;
-    // The optional version is followed by the serial number, the algorithm, the issuer, the validity and the subject.
-    let Some(subject) = fields.iter().filter(|field| field.tag() != Tag::context(0)).nth(4) else { return Ok(None) };
-    let mut name = None;
-    let subject = yasna::construct_der(|writer| writer.write_tagged_der(subject));
-    yasna::parse_ber(&subject, |reader| {
-        reader.read_sequence_of(|names| {
-            names.read_set_of(|attribute| {
-                attribute.read_sequence(|attribute| {
-                    let (kind, value) = (attribute.next().read_oid()?, attribute.next().read_tagged_der()?);
-                    if *kind.components() == COMMON_NAME {
-                        name = String::from_utf8(value.value().to_vec()).ok();
-                    }
-                    Ok(())
-                })
-            })
-        })
-    })?;
-    Ok(name.filter(|name| !name.is_empty()))
 }

@@ -184,7 +184,36 @@ async fn a_watch_needs_its_permission_for_as_long_as_it_runs() {
     assert_eq!(next().await, (1, 1, String::new()));
     root.call("auth/user/changepw", json!({ "name": "app", "password": "new" })).await.unwrap();
     root.call("kv/put", keys("b", "")).await.unwrap();
+    assert_eq!(next().await, (1, 1, String::new()));
+    root.call("auth/user/delete", json!({ "name": "app" })).await.unwrap();
+    root.call("kv/put", keys("b", "")).await.unwrap();
     assert_eq!(next().await, (1, 0, format!("rpc error: code = Unauthenticated desc = {INVALID_TOKEN}")));
+}
+
+#[tokio::test]
+async fn a_watch_outlives_its_token_but_does_not_revive_it() {
+    let node = Node::start(&[("auth-token-ttl", "2")]).await;
+    let old = Gateway::new(node.port).enable_auth().await;
+    let create = WatchCreateRequest { key: "a".into(), ..Default::default() };
+    let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+
+    let (requests, mut queue) = tokio::sync::mpsc::unbounded_channel();
+    let mut request = tonic::Request::new(stream::poll_fn(move |cx| queue.poll_recv(cx)));
+    request.metadata_mut().insert("token", old.token.parse().unwrap());
+    requests.send(create.clone()).unwrap();
+    let mut responses = WatchClient::new(channel(node.port)).watch(request).await.unwrap().into_inner();
+    assert!(!responses.message().await.unwrap().unwrap().canceled);
+
+    tokio::time::sleep(Duration::from_millis(2100)).await;
+    requests.send(create).unwrap();
+    assert!(responses.message().await.unwrap().unwrap().cancel_reason.ends_with(INVALID_TOKEN));
+
+    // A change of the users makes the server check the running watch again.
+    let root = old.login("root", "root").await.unwrap();
+    root.add_user("app").await;
+    root.call("kv/put", keys("a", "")).await.unwrap();
+    assert_eq!(responses.message().await.unwrap().unwrap().events.len(), 1);
+    assert_eq!(old.call("kv/range", keys("a", "")).await.unwrap_err(), INVALID_TOKEN);
 }
 
 #[tokio::test]

@@ -68,6 +68,11 @@ fn a_wrong_option_is_refused_by_name() {
     for (line, expected) in [
         ("discovery-srv=example.com", "--discovery-srv is not supported: list the members"),
         ("enable-v2=1", "--enable-v2 is not supported with the value `1`"),
+        ("tls-min-version=TLS1.1", "write `TLS1.2` or `TLS1.3`"),
+        ("tls-min-version=TLS1.3 tls-max-version=TLS1.2", "must not be newer"),
+        ("cipher-suites=AES", "`AES` is not a cipher suite"),
+        ("cipher-suites=TLS_RSA_WITH_RC4_128_SHA tls-max-version=TLS1.2", "leaves no suite"),
+        ("log-format=xml", "write `console` or `json`"),
         ("max-txn-ops=-1", "invalid value `-1` for --max-txn-ops"),
         ("election-timeout=100 heartbeat-interval=100", "at least 4 times"),
         ("auto-compaction-retention=99999999999999999999", "--auto-compaction-retention"),

@@ -84,6 +84,10 @@ async fn a_client_certificate_admits_its_holder_as_the_user_that_it_names() {
     assert_eq!(call("app", "auth/user/grant", json!({ "user": "root", "role": "root" })).await, 200);
     assert_eq!(call("app", "auth/enable", json!({})).await, 200);
     assert_eq!(call("app", "kv/put", put.clone()).await, 403);
+    for route in ["maintenance/alarm", "maintenance/status", "cluster/member/list"] {
+        assert_eq!(call("app", route, json!({})).await, 200);
+    }
+    assert_eq!(call("app", "maintenance/alarm", json!({ "action": 1 })).await, 403);
     assert_eq!(call("root", "kv/put", put.clone()).await, 200);
 
     let other_key = file("other.key", authority.issue("other").1.serialize_pem());

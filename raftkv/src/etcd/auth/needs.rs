@@ -14,6 +14,8 @@ use crate::raft::{Lease, Store};
 /// A condition on the caller. A user with the role `root` meets all of them.
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::etcd) enum Need {
+    /// Being any user, or having a trusted certificate and no token.
+    Identity,
     /// Being any user.
     Login,
     /// Having the role `root`, according to a quorum.
@@ -56,7 +58,7 @@ impl Need {
         let may_read = |lease: &Lease| lease.keys.iter().all(|key| user.readable.covers(&Interval::new(key, &[])));
         let may_write = |lease: &Lease| lease.keys.iter().all(|key| user.writable.covers(&Interval::new(key, &[])));
         match self {
-            Self::Login => true,
+            Self::Identity | Self::Login => true,
             Self::Root | Self::Inspect => false,
             Self::User(other) => other == name,
             Self::Role(role) => user.roles.contains(role),
@@ -71,6 +73,10 @@ impl Need {
 
 pub(in crate::etcd) fn anybody<T>(_: &T) -> Vec<Need> {
     Vec::new()
+}
+
+pub(in crate::etcd) fn identity<T>(_: &T) -> Vec<Need> {
+    vec![Need::Identity]
 }
 
 pub(in crate::etcd) fn login<T>(_: &T) -> Vec<Need> {
@@ -128,7 +134,7 @@ pub(in crate::etcd) fn time_to_live(request: &LeaseTimeToLiveRequest) -> Vec<Nee
 }
 
 pub(in crate::etcd) fn alarm(request: &AlarmRequest) -> Vec<Need> {
-    vec![if request.action() == AlarmAction::Get { Need::Login } else { Need::Root }]
+    vec![if request.action() == AlarmAction::Get { Need::Identity } else { Need::Root }]
 }
 
 /// Returns the needs for waiting in the queue of a lock or an election, whose keys start with `name/`.

@@ -41,7 +41,7 @@ pub(super) struct User {
 }
 
 /// A permission of a role.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Grant {
     pub key: Vec<u8>,
     pub range_end: Vec<u8>,

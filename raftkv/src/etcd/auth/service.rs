@@ -76,17 +76,22 @@ impl auth_server::Auth for EtcdService {
         let request = request.into_inner();
         let store = self.freshest_store().await?;
         let (header, (_, policy)) = (Some(self.header(state::revision(&store))), self.auth.policy(&store));
+        let refuse = |reason| {
+            self.log_failed_login(&request.name, reason);
+            LOGIN_FAILED
+        };
+
         let token = if policy.is_enabled {
-            let user = policy.users.get(&request.name).ok_or(LOGIN_FAILED)?;
-            let hash = user.password.clone().ok_or(LOGIN_FAILED)?;
+            let user = policy.users.get(&request.name).ok_or_else(|| refuse("there is no such user"))?;
+            let hash = user.password.clone().ok_or_else(|| refuse("the user has no password"))?;
             if !self.off_thread(move || bcrypt::verify(request.password, &hash)).await?.unwrap_or(false) {
-                return Err(LOGIN_FAILED.into());
+                return Err(refuse("the password is wrong").into());
             }
             Claims::issue(request.name, user.stamp, &Secret::new(policy.token_key))
         } else {
             let secret = self.bootstrap_secret().ok_or(NOT_ENABLED)?;
             if request.name != ROOT || !token::is_bootstrap_password(&request.password, secret) {
-                return Err(LOGIN_FAILED.into());
+                return Err(refuse("only root with the password of `raftkv root-password` can log in").into());
             }
             Claims::issue(request.name, 0, secret)
         };
@@ -298,6 +303,7 @@ impl EtcdService {
                 let why = format!("the users and roles would take more than {limit} bytes, see --max-request-bytes");
                 return Err(Status::resource_exhausted(why));
             }
+            self.log_requested_change(&before, &policy);
             let outcome = self.run(Action::SetMeta { name: ENTRY, version, value: store::blob(&encoded) }).await?;
             if outcome.failure != Failure::Conflict {
                 return Ok(Some(self.header(kv::succeeded(outcome)?.revision)));

@@ -53,15 +53,15 @@ fn now() -> Duration {
 pub(super) struct TokenUses(Mutex<HashMap<Signature, Duration>>);
 
 impl TokenUses {
-    /// Records a use of a token. Returns `false` instead if it has been unused for `ttl`, unless it `is_in_use`.
-    pub(super) fn renew(&self, token: Signature, claims: &Claims, ttl: Duration, is_in_use: bool) -> bool {
-        self.renew_at(now(), token, claims, ttl, is_in_use)
+    /// Records a use of a token. Returns `false` instead if it has been unused for `ttl`.
+    pub(super) fn renew(&self, token: Signature, claims: &Claims, ttl: Duration) -> bool {
+        self.renew_at(now(), token, claims, ttl)
     }
 
-    fn renew_at(&self, now: Duration, token: Signature, claims: &Claims, ttl: Duration, is_in_use: bool) -> bool {
+    fn renew_at(&self, now: Duration, token: Signature, claims: &Claims, ttl: Duration) -> bool {
         let mut uses = self.0.lock();
         let is_recent = |used_at: &Duration| now.saturating_sub(*used_at) < ttl;
-        if !is_in_use && !is_recent(&claims.issued_at) && !uses.get(&token).is_some_and(is_recent) {
+        if !is_recent(&claims.issued_at) && !uses.get(&token).is_some_and(is_recent) {
             return false;
         }
         if uses.len() == uses.capacity() {
@@ -95,11 +95,10 @@ mod tests {
     #[test]
     fn a_token_expires_when_it_is_not_used() {
         let (uses, claims) = (TokenUses::default(), Claims { user: "app".into(), stamp: 1, issued_at: Duration::ZERO });
-        let accepts = |second, token, is_in_use| {
-            uses.renew_at(Duration::from_secs(second), [token; 32], &claims, Duration::from_secs(10), is_in_use)
-        };
-        assert_eq!([9, 18, 27, 37].map(|second| accepts(second, 1, false)), [true, true, true, false]);
-        assert!(!accepts(10, 2, false));
-        assert!(accepts(100, 3, true));
+        let accepts =
+            |second, token| uses.renew_at(Duration::from_secs(second), [token; 32], &claims, Duration::from_secs(10));
+        assert_eq!([9, 18, 27, 37].map(|second| accepts(second, 1)), [true, true, true, false]);
+        assert!(!accepts(10, 2));
+        assert!(!accepts(38, 1));
     }
 }

@@ -71,7 +71,7 @@ impl<'c> Call<'c> {
     /// Creates a call with the given gRPC metadata.
     pub(super) fn new(connection: &'c Connection, method: &'static Method, metadata: &HeaderMap) -> Self {
         let token = metadata.get("token").or_else(|| metadata.get(hyper::header::AUTHORIZATION));
-        let caller = Caller::new(token.cloned(), connection.certificate.clone());
+        let caller = Caller::new(token.cloned(), connection.certificate.clone(), connection.address);
         let requires_leader = metadata.get("hasleader").is_some_and(|value| value == "true");
         Self { connection, method, caller, requires_leader }
     }
@@ -79,8 +79,9 @@ impl<'c> Call<'c> {
     /// Runs the method's handler if the rules allow the call.
     pub(super) async fn run(self, input: Input) -> Result<Output, Status> {
         let (port, method, requires_leader) = (&self.connection.port, self.method, self.requires_leader);
+        let mut record = port.calls.start(method);
         let output = self.start(input).await;
-        port.calls.count(method, output.as_ref().err().map_or(Code::Ok, Status::code));
+        record.set_code(output.as_ref().err().map_or(Code::Ok, Status::code));
         Ok(match output? {
             Output::Stream(responses) if requires_leader => {
                 Output::Stream(until(responses, leader_is_lost(port.service.clone())))
@@ -104,6 +105,7 @@ impl<'c> Call<'c> {
                 Ok(match service.authorized(self.caller, call.needs, call.output).await? {
                     (Output::One(response), _) => Output::One(response),
                     (Output::Stream(responses), mut clearance) => {
+                        clearance.establish_stream();
                         let service = service.clone();
                         let checked = move |response| clearance.renew(&service).map_err(Status::from).and(response);
                         Output::Stream(Box::pin(responses.map(checked)))
@@ -140,6 +142,7 @@ pub(super) async fn keep_alive(
         async move {
             let (request, (service, caller)): (LeaseKeepAliveRequest, _) = (grpc::decode(request)?, &*shared);
             service.authorize(caller, &[Need::Renew(request.id)]).await?;
+            caller.establish_stream();
             Ok(request)
         }
     }));

@@ -17,7 +17,7 @@ use crate::etcd::api::kv_server::Kv;
 use crate::etcd::api::lease_server::Lease;
 use crate::etcd::api::lock::lock_server::Lock;
 use crate::etcd::api::maintenance_server::Maintenance;
-use crate::etcd::auth::needs::{self, anybody, inspect, login, root};
+use crate::etcd::auth::needs::{self, anybody, identity, inspect, login, root};
 use crate::etcd::auth::{Caller, Need};
 use crate::etcd::EtcdService;
 
@@ -28,6 +28,8 @@ pub(super) struct Method {
     /// The paths in the JSON gateway, after `/v3/`.
     routes: &'static [&'static str],
     pub handler: Handler,
+    /// `true` if a call has one request and one response.
+    pub is_unary: bool,
 }
 
 type Pending<'s, T> = BoxFuture<'s, Result<T, Status>>;
@@ -73,13 +75,14 @@ fn prepare<'s, T: Message + Default, U: 's>(
 
 /// Defines a method with one request.
 macro_rules! single {
-    ($encode:expr, $name:literal, $routes:expr, $handler:path, $needs:expr) => {
-        single!($encode, $name, $routes, $handler, $needs, on_learner: |_| false)
+    ($is_unary:literal, $encode:expr, $name:literal, $routes:expr, $handler:path, $needs:expr) => {
+        single!($is_unary, $encode, $name, $routes, $handler, $needs, on_learner: |_| false)
     };
-    ($encode:expr, $name:literal, $routes:expr, $handler:path, $needs:expr, on_learner: $suits:expr) => {
+    ($is_unary:literal, $encode:expr, $name:literal, $routes:expr, $handler:path, $needs:expr, on_learner: $suits:expr) => {
         Method {
             name: $name,
             routes: &$routes,
+            is_unary: $is_unary,
             handler: Handler::Single(|service, request| {
                 prepare(request, |request| $handler(service, request), $encode, $needs, $suits)
             }),
@@ -89,12 +92,12 @@ macro_rules! single {
 
 /// Defines a method with one request and one response.
 macro_rules! unary {
-    ($($row:tt)*) => { single!(|response| grpc::frame(&response).map(Output::One), $($row)*) };
+    ($($row:tt)*) => { single!(true, |response| grpc::frame(&response).map(Output::One), $($row)*) };
 }
 
 /// Defines a method with one request and a stream of responses.
 macro_rules! streamed {
-    ($($row:tt)*) => { single!(|responses| Ok(Output::stream(responses)), $($row)*) };
+    ($($row:tt)*) => { single!(false, |responses| Ok(Output::stream(responses)), $($row)*) };
 }
 
 /// Defines a method with streams of requests and responses.
@@ -103,6 +106,7 @@ macro_rules! bidirectional {
         Method {
             name: $name,
             routes: &$routes,
+            is_unary: false,
             handler: Handler::Streaming(|service, caller, requests| $handler(service, caller, requests).boxed()),
         }
     };
@@ -131,9 +135,9 @@ pub(super) static METHODS: &[Method] = &[
     unary!("etcdserverpb.Cluster/MemberAdd", ["cluster/member/add"], Cluster::member_add, root),
     unary!("etcdserverpb.Cluster/MemberRemove", ["cluster/member/remove"], Cluster::member_remove, root),
     unary!("etcdserverpb.Cluster/MemberUpdate", ["cluster/member/update"], Cluster::member_update, root),
-    unary!("etcdserverpb.Cluster/MemberList", ["cluster/member/list"], Cluster::member_list, login, on_learner: |_| true),
+    unary!("etcdserverpb.Cluster/MemberList", ["cluster/member/list"], Cluster::member_list, identity, on_learner: |_| true),
     unary!("etcdserverpb.Cluster/MemberPromote", ["cluster/member/promote"], Cluster::member_promote, root, on_learner: |_| true),
-    unary!("etcdserverpb.Maintenance/Status", ["maintenance/status"], Maintenance::status, login, on_learner: |_| true),
+    unary!("etcdserverpb.Maintenance/Status", ["maintenance/status"], Maintenance::status, identity, on_learner: |_| true),
     unary!("etcdserverpb.Maintenance/Alarm", ["maintenance/alarm"], Maintenance::alarm, needs::alarm),
     unary!("etcdserverpb.Maintenance/Defragment", ["maintenance/defragment"], Maintenance::defragment, inspect, on_learner: |_| true),
     unary!("etcdserverpb.Maintenance/Hash", ["maintenance/hash"], Maintenance::hash, inspect),

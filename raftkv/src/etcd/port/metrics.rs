@@ -2,7 +2,11 @@
 
 use std::fmt::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::OnceLock;
 
+use metrics::Histogram;
+use mpcal_runtime::host;
+use tokio::time::Instant;
 use tonic::Code;
 
 use super::methods::{Method, METHODS};
@@ -16,7 +20,43 @@ pub(super) const TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 const CODE_COUNT: usize = 17;
 
 /// The number of calls of each method, by status code. A stream is counted when it starts.
-pub(super) struct CallCounts(Vec<[AtomicU64; CODE_COUNT]>);
+pub(super) struct CallCounts(Vec<MethodCounts>);
+
+#[derive(Default)]
+struct MethodCounts {
+    by_code: [AtomicU64; CODE_COUNT],
+    durations: OnceLock<Histogram>,
+}
+
+/// A call in progress, which is recorded when it is dropped. Without a status code, it counts as cancelled.
+pub(super) struct CallRecord<'p> {
+    method: &'static Method,
+    counts: &'p MethodCounts,
+    started_at: Instant,
+    code: Code,
+}
+
+impl CallRecord<'_> {
+    pub(super) fn set_code(&mut self, code: Code) {
+        self.code = code;
+    }
+}
+
+impl Drop for CallRecord<'_> {
+    fn drop(&mut self) {
+        self.counts.by_code[self.code as usize].fetch_add(1, Ordering::Relaxed);
+        if !self.method.is_unary {
+            return;
+        }
+
+        let durations = self.counts.durations.get_or_init(|| {
+            let (service, name) = self.method.name.split_once('/').unwrap_or_default();
+            let labels = [("grpc_method", name), ("grpc_service", service), ("grpc_type", "unary")];
+            metrics::histogram!("grpc_server_handling_seconds", &labels)
+        });
+        durations.record(host::now() - self.started_at);
+    }
+}
 
 impl Default for CallCounts {
     fn default() -> Self {
@@ -25,17 +65,17 @@ impl Default for CallCounts {
 }
 
 impl CallCounts {
-    pub(super) fn count(&self, method: &Method, code: Code) {
-        if let Some(index) = METHODS.iter().position(|other| std::ptr::eq(other, method)) {
-            self.0[index][code as usize].fetch_add(1, Ordering::Relaxed);
-        }
+    pub(super) fn start(&self, method: &'static Method) -> CallRecord<'_> {
+        let index = METHODS.iter().position(|other| std::ptr::eq(other, method)).expect("`METHODS` has every method");
+        CallRecord { method, counts: &self.0[index], started_at: host::now(), code: Code::Cancelled }
     }
 
     fn render(&self, page: &mut String) {
         describe(page, "grpc_server_handled_total", "The number of answered calls and opened streams.");
         for (method, counts) in METHODS.iter().zip(&self.0) {
             let (service, name) = method.name.split_once('/').unwrap_or_default();
-            let counts = (0..).zip(counts).map(|(code, count)| (Code::from_i32(code), count.load(Ordering::Relaxed)));
+            let counts =
+                (0..).zip(&counts.by_code).map(|(code, count)| (Code::from_i32(code), count.load(Ordering::Relaxed)));
             for (code, count) in counts.filter(|(_, count)| *count > 0) {
                 let code = match code {
                     Code::Ok => "OK".to_owned(),

@@ -35,8 +35,8 @@ struct Shared {
 }
 
 enum Access {
-    /// The need was met under the given version of the users and roles.
-    Granted(Need, i64),
+    /// The caller met the need under the given version of the users and roles.
+    Granted(Caller, Need, i64),
     /// The client has been told that the watch is cancelled.
     Revoked,
 }
@@ -66,12 +66,15 @@ impl Shared {
         if let Some(RequestUnion::CreateRequest(create)) = &mut request.request_union {
             let key = if create.key.is_empty() { Bytes::from_static(&[0]) } else { create.key.clone() };
             let need = Need::read(&key, &create.range_end);
-            let verdict = self.service.authorize(&self.caller, std::slice::from_ref(&need)).await;
+            // Each watch is a call of its own, which needs a token that is valid now.
+            let caller = self.caller.for_new_call();
+            let verdict = self.service.authorize(&caller, std::slice::from_ref(&need)).await;
+            caller.establish_stream();
             if verdict.is_err() {
                 // The service refuses an empty range, and its response keeps its place among the others.
                 *create = WatchCreateRequest { key: "b".into(), range_end: "a".into(), ..Default::default() };
             }
-            self.verdicts.lock().push_back(verdict.map(|version| Access::Granted(need, version)));
+            self.verdicts.lock().push_back(verdict.map(|version| Access::Granted(caller, need, version)));
         }
         Ok(request)
     }
@@ -99,13 +102,13 @@ impl WatchAccess {
         if response.canceled {
             return (!matches!(self.watches.remove(&id), Some(Access::Revoked))).then_some(response);
         }
-        let (need, version) = match self.watches.get_mut(&id) {
-            Some(Access::Granted(need, version)) => (need, version),
+        let (caller, need, version) = match self.watches.get_mut(&id) {
+            Some(Access::Granted(caller, need, version)) => (caller, need, version),
             Some(Access::Revoked) => return None,
             // A response without events reports the progress of the whole stream.
             None => return response.events.is_empty().then_some(response),
         };
-        match self.shared.service.reauthorize(&self.shared.caller, std::slice::from_ref(need), *version) {
+        match self.shared.service.reauthorize(caller, std::slice::from_ref(need), *version) {
             Ok(current) => {
                 *version = current;
                 Some(response)

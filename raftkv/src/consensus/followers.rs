@@ -1,0 +1,232 @@
+//! The leader's view of its followers' progress, taken from the messages that it sends and receives.
+//!
+//! A follower that gets a snapshot also needs the entries that are written meanwhile, so the leader postpones compaction
+//! until the follower has caught up. The leader also drops a repeated snapshot while the previous one may still arrive.
+//! The model lets any step be late and any message be lost, so nothing here affects safety, and observations take
+//! effect even if their step is rolled back.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpcal_runtime::host;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::raft_log::Contents;
+use crate::raft::{Constants, Message};
+use crate::state;
+
+/// The size to which the entries after a snapshot may grow, in bytes, unless twice the store's size is more.
+const MIN_RETAINED_BYTES: i64 = 256 << 20;
+/// The allowance for the memory that an entry takes besides its keys and values, in bytes.
+const ENTRY_OVERHEAD: i64 = 512;
+/// The time after which a silent follower counts as down. A follower is silent while it writes a snapshot to disk.
+const MAX_SILENCE: Duration = Duration::from_secs(60);
+/// The longest time for which a completely sent snapshot is not repeated.
+const MAX_INSTALL_TIME: Duration = Duration::from_secs(10);
+/// The time within which another snapshot means that a follower keeps falling behind.
+const RELAPSE_TIME: Duration = Duration::from_secs(600);
+/// The shortest interval between two warnings about one follower.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The progress of the followers in the latest term. Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct Followers(Arc<Mutex<Table>>);
+
+#[derive(Default)]
+struct Table {
+    term: i64,
+    followers: BTreeMap<i64, Follower>,
+}
+
+#[derive(Default)]
+struct Follower {
+    heard_at: Option<Instant>,
+    /// The greatest index that the follower has acknowledged.
+    matched: i64,
+    /// The last snapshot that was sent to the follower.
+    transfer: Option<Transfer>,
+    /// `true` while the log is retained for the follower.
+    is_catching_up: bool,
+    warned_at: Option<Instant>,
+}
+
+struct Transfer {
+    index: i64,
+    started_at: Instant,
+    /// The last time at which the link was seen to be sending the snapshot.
+    sending_at: Instant,
+}
+
+impl Followers {
+    /// Records a message that this server has received.
+    pub(crate) fn observe(&self, message: &Message) {
+        let mut table = self.0.lock();
+        if !table.enter(*message.term()) {
+            return;
+        }
+
+        if let Message::Appended { from, fits, index, .. } = *message {
+            let follower = table.followers.entry(from).or_default();
+            follower.heard_at = Some(host::now());
+            if fits {
+                follower.matched = follower.matched.max(index);
+            }
+        }
+    }
+
+    /// Returns `true`, and starts to retain the log, if the snapshot at `index` is to be sent to the member `to`.
+    /// `is_sending` is `true` if the link is busy with an earlier snapshot.
+    pub(crate) fn admit_snapshot(&self, to: i64, term: i64, index: i64, is_sending: bool) -> bool {
+        let now = host::now();
+        let mut table = self.0.lock();
+        table.enter(term);
+        let follower = table.followers.entry(to).or_default();
+
+        if let Some(last) = &mut follower.transfer {
+            if is_sending {
+                last.sending_at = now;
+                return false;
+            }
+            // The follower rejects heartbeats until it has decoded the snapshot, which can take longer than sending it.
+            let install_time = (3 * (last.sending_at - last.started_at)).min(MAX_INSTALL_TIME);
+            if follower.matched < last.index && now - last.sending_at < install_time {
+                return false;
+            }
+        }
+
+        let last = follower.transfer.replace(Transfer { index, started_at: now, sending_at: now });
+        if !std::mem::replace(&mut follower.is_catching_up, true) {
+            tracing::info!("sending the snapshot at index {index} to member {to:x}");
+            if last.is_some_and(|last| now - last.sending_at < RELAPSE_TIME) {
+                follower.warn(to, "it needs another snapshot");
+            }
+        }
+        true
+    }
+
+    /// Returns `true` if a follower needs entries that compaction would discard. `contents` loads the log.
+    pub(crate) fn need_log(&self, constants: &Constants, contents: impl Fn() -> Arc<Contents>) -> bool {
+        let mut is_needed = false;
+        for (id, follower) in self.0.lock().followers.iter_mut().filter(|(_, follower)| follower.is_catching_up) {
+            follower.is_catching_up = follower.needs_log(*id, constants, &contents());
+            is_needed |= follower.is_catching_up;
+        }
+        is_needed
+    }
+
+    /// Returns `true` if the member `id` has acknowledged `index`, and has responded at or after `since`.
+    pub(crate) fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
+        let table = self.0.lock();
+        table.followers.get(&id).is_some_and(|follower| follower.matched >= index && follower.heard_at >= Some(since))
+    }
+}
+
+impl Table {
+    /// Forgets the followers of terms before `term`. Returns `false` if `term` itself is over.
+    fn enter(&mut self, term: i64) -> bool {
+        if term > self.term {
+            *self = Self { term, followers: BTreeMap::new() };
+        }
+        term == self.term
+    }
+}
+
+impl Follower {
+    fn needs_log(&mut self, id: i64, constants: &Constants, contents: &Contents) -> bool {
+        let Contents { snapshot, log, .. } = contents;
+        let last = contents.last();
+        let end = |index: i64| constants.end_at(snapshot, log, index.min(last)).unwrap_or(snapshot.end);
+
+        // Half of the usual retention leaves a margin for the next burst of writes.
+        let has_caught_up = self.matched >= snapshot.index
+            && last - self.matched <= (constants.keep / 2).max(constants.window)
+            && end(last) - end(self.matched) <= constants.keep_bytes / 2;
+        if has_caught_up {
+            tracing::info!("member {id:x} has caught up");
+            return false;
+        }
+
+        let limit = MIN_RETAINED_BYTES.max(2 * state::size(&snapshot.machine.store));
+        let retained = end(last) - end(snapshot.index) + (last - snapshot.index) * ENTRY_OVERHEAD;
+        if retained > limit {
+            self.warn(id, &format!("the log that is retained for it has exceeded {} MiB", limit >> 20));
+            return false;
+        }
+
+        let now = host::now();
+        if self.heard_at.is_none_or(|at| now - at >= MAX_SILENCE) {
+            return false;
+        }
+        if self.transfer.as_ref().is_some_and(|transfer| now - transfer.sending_at >= WARNING_INTERVAL) {
+            self.warn(id, "it has not caught up within a minute of its snapshot");
+        }
+        true
+    }
+
+    fn warn(&mut self, id: i64, reason: &str) {
+        let now = host::now();
+        if self.warned_at.is_none_or(|at| now - at >= WARNING_INTERVAL) {
+            self.warned_at = Some(now);
+            tracing::warn!("member {id:x} keeps falling behind: {reason}; check its network and disk, or write less");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mpcal_runtime::value::Seq;
+
+    use super::*;
+    use crate::defaults;
+    use crate::raft::Entry;
+
+    fn response(term: i64, fits: bool, index: i64) -> Message {
+        Message::Appended { from: 2, term, fits, index, round: 0 }
+    }
+
+    /// Returns the followers of a leader that has just sent a snapshot.
+    fn sending() -> Followers {
+        let followers = Followers::default();
+        followers.observe(&response(1, false, 0));
+        assert!(followers.admit_snapshot(2, 1, 0, false));
+        followers
+    }
+
+    /// Returns `true` if a log with one entry of `size` bytes is retained.
+    fn retains(followers: &Followers, size: i64) -> bool {
+        let constants = Constants { keep_bytes: 10, ..defaults::client_constants(1) };
+        let entry =
+            Entry { term: 1, request: constants.no_request().unwrap(), origin: 0, end: size, change: Seq::new() };
+        let contents = Arc::new(Contents { snapshot: constants.no_snapshot().unwrap(), log: Seq::from([entry]) });
+        followers.need_log(&constants, || contents.clone())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn retention_ends_with_progress_a_new_term_the_limit_or_silence() {
+        for message in [response(1, true, 1), response(2, false, 0)] {
+            let followers = sending();
+            assert!(retains(&followers, 100));
+            followers.observe(&message);
+            assert!(!retains(&followers, 100));
+        }
+
+        assert!(!retains(&sending(), MIN_RETAINED_BYTES));
+
+        let followers = sending();
+        host::sleep(MAX_SILENCE).await;
+        assert!(!retains(&followers, 100));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_snapshot_is_repeated_only_after_it_had_time_to_arrive() {
+        let followers = Followers::default();
+        for (delay, is_sending, is_admitted) in
+            [(0, false, true), (1, true, false), (1, false, false), (3, false, true)]
+        {
+            host::sleep(Duration::from_secs(delay)).await;
+            assert_eq!(followers.admit_snapshot(2, 1, 5, is_sending), is_admitted);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! A server's log, as etcd's logging options describe it.
+
+mod json;
+mod rotation;
+
+use std::env;
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::sync::{Mutex, OnceLock};
+
+use anyhow::{Context, Result};
+use raftkv::config::Options;
+use tracing::Level;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::Layer;
+
+use self::json::JsonFormat;
+use self::rotation::Rotation;
+
+/// The target of the messages that are logged at any level: that the server is ready, has shut down or has failed.
+const STATUS: &str = "raftkv::status";
+/// The outputs that mean standard error, which systemd connects to the journal.
+const STDERR: [&str; 3] = ["default", "stderr", "systemd/journal"];
+
+/// The destinations of the status messages, once a server's log is set up.
+static STATUS_ROUTE: OnceLock<StatusRoute> = OnceLock::new();
+
+#[derive(Clone, Copy, PartialEq)]
+enum StatusRoute {
+    /// A plain line on standard error.
+    Stderr,
+    Log,
+    Both,
+}
+
+/// Installs the global subscriber. The options must have been validated by their conversion to settings.
+pub(crate) fn init(options: &Options) -> Result<()> {
+    let is_json = options.text("log-format").map_or(options.text("logger") == Some("zap"), |format| format == "json");
+    let outputs = options.text("log-outputs").or(options.text("log-output")).unwrap_or("default");
+    let outputs: Vec<_> = outputs.split(',').map(str::trim).collect();
+    let rotation = Rotation::from_options(options)?;
+
+    let mut layers = Vec::new();
+    for output in &outputs {
+        let writer =
+            open(output, rotation.as_ref()).with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
+        // The layer would report a failed write with `eprintln!`, which panics if standard error is closed.
+        let layer = tracing_subscriber::fmt::layer().with_writer(Mutex::new(writer)).log_internal_errors(false);
+        layers.push(if is_json { layer.event_format(JsonFormat).boxed() } else { layer.boxed() });
+    }
+
+    let filter = filter(options);
+    let targets = filter.as_ref().map_or_else(|_| Targets::new().with_default(Level::INFO), Clone::clone);
+    let subscriber = tracing_subscriber::registry().with(layers).with(targets.with_target(STATUS, Level::INFO));
+    tracing::subscriber::set_global_default(subscriber)?;
+    if let Err(error) = filter {
+        tracing::warn!("{error:#}; write a level, or `target=level` pairs with commas");
+    }
+
+    STATUS_ROUTE.get_or_init(|| match outputs.iter().any(|output| STDERR.contains(output)) {
+        true if outputs.len() == 1 && !is_json => StatusRoute::Stderr,
+        true => StatusRoute::Log,
+        false => StatusRoute::Both,
+    });
+    Ok(())
+}
+
+fn filter(options: &Options) -> Result<Targets> {
+    let setting = match options.text("log-level") {
+        _ if options.is_on("debug")? => "debug".to_owned(),
+        Some("dpanic" | "panic" | "fatal") => "off".to_owned(),
+        Some(level) => level.to_owned(),
+        None => env::var("RUST_LOG").unwrap_or_default(),
+    };
+
+    let directives: Vec<_> = setting.split(',').map(str::trim).filter(|directive| !directive.is_empty()).collect();
+    let directives = if directives.is_empty() { "info".to_owned() } else { directives.join(",") };
+    directives.parse().with_context(|| format!("ignoring RUST_LOG={setting:?}"))
+}
+
+fn open(output: &str, rotation: Option<&Rotation>) -> io::Result<Box<dyn Write + Send>> {
+    if STDERR.contains(&output) {
+        return Ok(Box::new(io::stderr()));
+    }
+    if output == "stdout" {
+        return Ok(Box::new(io::stdout()));
+    }
+
+    let file = OpenOptions::new().create(true).append(true).open(output)?;
+    Ok(match rotation {
+        Some(rotation) if file.metadata()?.is_file() => Box::new(rotation.open(output)?),
+        Some(_) | None => Box::new(file),
+    })
+}
+
+/// Reports that the server is ready or has shut down.
+pub(crate) fn status(message: &str) {
+    report(message, || tracing::info!(target: STATUS, "{message}"));
+}
+
+/// Reports the error with which the program ends.
+pub(crate) fn fatal(error: &anyhow::Error) {
+    report(&format!("Error: {error:#}"), || tracing::error!(target: STATUS, "{error:#}"));
+}
+
+fn report(line: &str, log: impl FnOnce()) {
+    let route = STATUS_ROUTE.get().copied().unwrap_or(StatusRoute::Stderr);
+    if route != StatusRoute::Stderr {
+        log();
+    }
+    if route != StatusRoute::Log {
+        let _ = writeln!(io::stderr(), "{line}");
+    }
+}

@@ -1,0 +1,36 @@
+//! The versions, cipher suites and certificate rules that a server uses for both its clients and its peers.
+
+use std::io;
+use std::sync::Arc;
+
+use mpcal_runtime::resource::{TlsProfile, TlsVerifiers};
+use rustls::crypto::{ring, CryptoProvider};
+use rustls::pki_types::CertificateDer;
+use rustls::SupportedCipherSuite;
+
+use super::ecdsa;
+use super::verifier::Verifier;
+
+/// A selection of cipher suites, with etcd's rules for certificates.
+#[derive(Clone)]
+pub(crate) struct EtcdProfile {
+    /// The suites to offer. A version of TLS is offered only if it has one.
+    pub suites: Vec<SupportedCipherSuite>,
+}
+
+impl Default for EtcdProfile {
+    fn default() -> Self {
+        Self { suites: ring::DEFAULT_CIPHER_SUITES.to_vec() }
+    }
+}
+
+impl TlsProfile for EtcdProfile {
+    fn provider(&self) -> Arc<CryptoProvider> {
+        Arc::new(CryptoProvider { cipher_suites: self.suites.clone(), ..ecdsa::provider() })
+    }
+
+    fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers> {
+        let verifier = Arc::new(Verifier::new(authorities).map_err(io::Error::other)?);
+        Ok((verifier.clone(), verifier))
+    }
+}
