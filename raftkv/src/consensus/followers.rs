@@ -197,8 +197,7 @@ mod tests {
     /// Returns `true` if a log with one entry of `size` bytes is retained.
     fn retains(followers: &Followers, size: i64) -> bool {
         let constants = Constants { keep_bytes: 10, ..defaults::client_constants(1) };
-        let entry =
-            Entry { term: 1, request: constants.no_request().unwrap(), origin: 0, end: size, change: Seq::new() };
+        let entry = Entry { term: 1, request: constants.no_request(), origin: 0, end: size, change: Seq::new() };
         let contents = Arc::new(Contents { snapshot: constants.no_snapshot().unwrap(), log: Seq::from([entry]) });
         followers.need_log(&constants, || contents.clone())
     }
