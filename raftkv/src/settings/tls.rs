@@ -154,7 +154,7 @@ impl Files {
         let provider = self.profile.provider();
         let clients = match &self.authority {
             Some(path) => {
-                let verifier = Verifier::new(certificates(authority, path)?);
+                let verifier = Verifier::for_users(certificates(authority, path)?);
                 Arc::new(verifier.with_context(|| format!("{} has an invalid certificate", path.display()))?)
             }
             None => WebPkiClientVerifier::no_client_auth(),

@@ -33,11 +33,14 @@ impl Verifier {
         for certificate in &trusted {
             roots.add(certificate.clone())?;
         }
-        let subjects = roots.subjects();
+        Ok(Self { trusted, subjects: roots.subjects(), issuers: roots.roots })
+    }
 
-        // `webpki` would let any root issue certificates, so a trusted client could name itself `root`.
-        let issuers = roots.roots.into_iter().zip(&trusted).filter(|(_, certificate)| !is_leaf_only(certificate));
-        Ok(Self { issuers: issuers.map(|(root, _)| root).collect(), trusted, subjects })
+    /// Returns a verifier for which only authorities issue certificates. A client whose own certificate is trusted could
+    /// otherwise name itself `root`.
+    pub(super) fn for_users(trusted: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
+        let authorities = trusted.iter().filter(|certificate| !is_leaf_only(certificate)).cloned().collect();
+        Ok(Self { issuers: Self::new(authorities)?.issuers, ..Self::new(trusted)? })
     }
 
     fn verify(
