@@ -14,6 +14,7 @@
 //! **Schemas.** The log stores the schema of each resource. If a type has changed, a stored value is converted by field
 //! and variant name, [migrated](Wal::migrate) or refused.
 
+mod barrier;
 mod byte_migration;
 mod catalog;
 mod claims;
@@ -30,6 +31,7 @@ mod read;
 mod record;
 mod recovery;
 mod schema;
+mod watermark;
 mod writer;
 
 #[allow(deprecated, reason = "earlier releases had these names here")]
@@ -46,6 +48,7 @@ use std::task::{Context, Poll, Waker};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+pub use self::barrier::FlushBarrier;
 pub use self::byte_migration::Part;
 use self::catalog::Catalog;
 pub(crate) use self::catalog::{name_in_use, ChangeEmitter, LoggedResource, INTENTION};
@@ -59,6 +62,7 @@ use self::read::LogContents;
 use self::record::RecordBody;
 use self::schema::Migrations;
 pub(crate) use self::schema::{resolve, Converter, Layout, ResourceTypes, PAYLOAD};
+use self::watermark::WatermarkFile;
 pub(crate) use self::writer::DeferredNotify;
 use self::writer::WalWriter;
 use crate::base::error::{Error, StepResult};
@@ -130,6 +134,11 @@ type BoxedFuture<'s> = Pin<Box<dyn Future<Output = ()> + Send + 's>>;
 
 /// A [`Storage`] that can discard obsolete records by compaction.
 trait CompactingStorage: Storage {
+    /// Notes that the records up to `position` are on disk, before any output that depends on them is released.
+    fn record_flush(&mut self, _position: u64) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Starts a compaction if enough records have accumulated. Everything appended so far must have been flushed.
     fn compact(&mut self, _log: &Arc<WalInner>) -> io::Result<()> {
         Ok(())
@@ -272,27 +281,51 @@ impl Wal {
     /// Fails if a file cannot be read or written, if another process has the log open, if the log is corrupt, or if it
     /// has a different schema number and `config` has no migration hook.
     pub fn open(path: impl AsRef<Path>, config: &WalConfig) -> io::Result<Self> {
-        Self::open_observed(path.as_ref(), config, Arc::new(|| ()))
+        Self::open_observed(path.as_ref(), config, false, Arc::new(|| ()))
     }
 
-    /// Like [`open`](Self::open), but calls `observer` before each step of a compaction.
-    fn open_observed(path: &Path, config: &WalConfig, observer: Observer) -> io::Result<Self> {
+    /// Opens the log like [`open`](Self::open), and also detects the loss of its last records.
+    ///
+    /// A log that was deleted, truncated or replaced by an older copy looks like a valid, shorter log. To tell them
+    /// apart, this log records the position of each flush, its *watermark*, in the file `PATH.flushed`. That costs one
+    /// small write for each flush, and no further fsync. A log that has no watermark yet gets one.
+    ///
+    /// A loss goes unnoticed if the watermark is lost or replaced together with the records.
+    ///
+    /// # Errors
+    /// Fails like `open`, and with [`io::ErrorKind::InvalidData`] if the log ends before its watermark.
+    pub fn open_with_watermark(path: impl AsRef<Path>, config: &WalConfig) -> io::Result<Self> {
+        Self::open_observed(path.as_ref(), config, true, Arc::new(|| ()))
+    }
+
+    /// Opens the log, which calls `observer` before each step of a compaction.
+    fn open_observed(path: &Path, config: &WalConfig, has_watermark: bool, observer: Observer) -> io::Result<Self> {
         let files = LogFiles::new(path);
         let lock = files.lock()?;
+        let stored_watermark = has_watermark.then(|| watermark::read(&files)).transpose()?;
+
         let nonce = crate::host::unique()?;
         let torn = format2::upgrade(&files, nonce, config)?;
         let mut opened = files.open(nonce, config)?;
+        if let Some(watermark) = &stored_watermark {
+            watermark.check(&files, &opened)?;
+        }
         files.recover(&mut opened, config)?;
+
         let (mut found, is_migrated) = (std::mem::take(&mut opened.contents), opened.is_migrated);
         found.torn += torn;
         if found.torn > 0 {
             tracing::warn!(path = %path.display(), bytes = found.torn, "discarded the torn tail of the log");
         }
         let inner = Arc::new(WalInner::new(found, opened.active.header.nonce, config.max_waiting));
-        let mut log = LogFile::new(files, opened, inner.flushed(), config, observer, lock);
+        let mut log = LogFile::new(files.clone(), opened, inner.flushed(), config, observer, lock);
         if is_migrated {
             log.rewrite(&inner, config.schema)?;
         }
+        if let Some(stored) = stored_watermark {
+            log.watermark = Some(WatermarkFile::open(&files, &stored, log.header(), inner.flushed())?);
+        }
+
         host::current().inspect(|host| host.recovered(LogPosition { log: inner.nonce, record: inner.flushed() }));
         Ok(Self::start(inner, log))
     }
@@ -554,57 +587,6 @@ impl WalInner {
         self.pending.lock().waiting.drain(..).for_each(Waker::wake);
         self.progress.notify_waiters();
         self.failure.notify_waiters();
-    }
-}
-
-/// The log positions (log sequence numbers) that must be on disk before some data may leave the node.
-///
-/// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
-/// [`Cell::depends`](crate::Cell::depends).
-#[derive(Clone, Default)]
-pub struct FlushBarrier(Vec<(Wal, u64)>);
-
-impl FlushBarrier {
-    /// Returns `true` if the barrier holds no positions, so there is nothing to wait for.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(crate) fn positions(&self) -> Vec<LogPosition> {
-        self.0.iter().map(|(wal, record)| LogPosition { log: wal.0.nonce, record: *record }).collect()
-    }
-
-    pub(crate) fn add(&mut self, wal: &Wal, position: u64) {
-        match self.0.iter_mut().find(|(w, _)| w.ptr_eq(wal)) {
-            Some((_, known)) => *known = (*known).max(position),
-            None => self.0.push((wal.clone(), position)),
-        }
-    }
-
-    pub(crate) fn merge(&mut self, other: &Self) {
-        other.0.iter().for_each(|(wal, position)| self.add(wal, *position));
-    }
-
-    /// Stops tracking the log records that have reached the disk, since nothing needs to wait for them.
-    pub(crate) fn prune(&mut self) {
-        self.0.retain(|(wal, position)| wal.flushed() < *position);
-    }
-
-    /// Waits until all the barrier's positions are on disk. Never completes if a log fails first.
-    ///
-    /// # Cancel safety
-    /// This method is cancel safe.
-    pub async fn flushed(&self) {
-        for (wal, position) in &self.0 {
-            wal.wait_flushed(*position).await;
-        }
-    }
-}
-
-impl std::fmt::Debug for FlushBarrier {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_list().entries(self.0.iter().map(|(_, position)| position)).finish()
     }
 }
 

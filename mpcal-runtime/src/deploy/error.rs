@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::io;
+use std::path::Path;
 
 use crate::value::EvalError;
 
@@ -29,6 +30,19 @@ impl Error {
     /// Creates the error of a node that cannot listen.
     pub(super) fn of_port(message: String) -> Self {
         Self { message, is_port_unavailable: true }
+    }
+
+    /// Creates the error for a node's log that cannot be opened.
+    pub(super) fn of_log(error: std::io::Error, path: &Path) -> Self {
+        let path = path.display();
+        if error.kind() != std::io::ErrorKind::InvalidData {
+            return Self::from(error).about(format!("cannot open {path}"));
+        }
+
+        Self::new(format!(
+            "cannot open {path}: {error}. If data is lost, restore every node from one backup; or, if the model \
+             tolerates a lost disk, move {path}* away to start this node from its initial values"
+        ))
     }
 
     /// Returns `true` if a node cannot listen on its address, for example because the port is in use.

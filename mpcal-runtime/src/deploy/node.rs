@@ -117,8 +117,8 @@ impl NodeCore {
         let path = self.data().join(format!("{}.wal", self.spec().name));
         let opened = host::disk().create_directory(self.data());
         self.warn_of_foreign_logs();
-        let opened = opened.and_then(|()| Wal::open(&path, &self.cluster.settings.log));
-        let wal = opened.map_err(|error| Error::from(error).about(format!("cannot open {}", path.display())))?;
+        let opened = opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
+        let wal = opened.map_err(|error| Error::of_log(error, &path))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         wal.declare_opaque_sets(self.plan.opaque_sets.clone());
         Ok(resources.wal.insert(wal).clone())

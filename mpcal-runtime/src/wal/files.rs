@@ -167,7 +167,9 @@ impl LogFiles {
         }
         let (first, last) = (&parts[0], &parts[parts.len() - 1]);
         if contents.last < first.header.until {
-            return Err(with_path(&last.path)(damaged(format!(
+            // The records that follow a snapshot are in the next segment.
+            let path = if parts.len() == 1 { self.segment_path(first.header.number + 1) } else { last.path.clone() };
+            return Err(with_path(&path)(damaged(format!(
                 "records are missing: the log ends at position {}, but its snapshot needs position {}",
                 contents.last, first.header.until
             ))));
@@ -207,7 +209,8 @@ impl LogFiles {
                 continue;
             }
             if *number != next {
-                return Err(with_path(&self.segment_path(next))(damaged("this segment of the log is missing")));
+                let problem = format!("this segment of the log is missing, or {} is an old copy", self.path.display());
+                return Err(with_path(&self.segment_path(next))(damaged(problem)));
             }
             let part = SegmentReader::open(&*self.disk, path, config)?;
             if (part.header.number, part.header.nonce) != (next, parts[0].header.nonce) {

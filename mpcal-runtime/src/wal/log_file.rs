@@ -11,6 +11,7 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use super::compact::compact;
 use super::files::{ActiveSegment, LogFiles, OpenedLog};
 use super::record::{FileHeader, FILE_HEADER_LEN};
+use super::watermark::WatermarkFile;
 use super::{BoxedFuture, CompactingStorage, Storage, WalConfig, WalInner};
 use crate::base::error::panic_text;
 use crate::host;
@@ -41,6 +42,7 @@ pub(super) struct LogFile {
     opened_at: u64,
     /// The test hook that is called before each step of a compaction.
     observer: Observer,
+    pub(super) watermark: Option<WatermarkFile>,
     _lock: Box<dyn Send>,
 }
 
@@ -66,8 +68,14 @@ impl LogFile {
             compaction: None,
             opened_at,
             observer,
+            watermark: None,
             _lock: lock,
         }
+    }
+
+    /// Returns the header of the file to which records are appended.
+    pub(super) fn header(&self) -> &FileHeader {
+        &self.active.header
     }
 
     /// Rewrites the whole log as one snapshot with the schema number `schema`.
@@ -159,6 +167,10 @@ impl Storage for LogFile {
 }
 
 impl CompactingStorage for LogFile {
+    fn record_flush(&mut self, position: u64) -> io::Result<()> {
+        self.watermark.as_mut().map_or(Ok(()), |file| file.advance(&self.active.header, position))
+    }
+
     fn compact(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
         if let Some(compaction) = &mut self.compaction {
             let result = match compaction.try_recv() {

@@ -278,7 +278,7 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
         }
     };
     let config = WalConfig { compact_at: 4096, ..WalConfig::default() };
-    let wal = Wal::open_observed(&path, &config, Arc::new(observer)).unwrap();
+    let wal = Wal::open_observed(&path, &config, false, Arc::new(observer)).unwrap();
     let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
     while last < 100 || steps.load(Ordering::SeqCst) < 30 {
         last += 1;
@@ -427,7 +427,7 @@ async fn compaction_never_drops_an_unreadable_value() {
 async fn several_files(path: &Path) -> (Vec<PathBuf>, i64) {
     let config = WalConfig { compact_at: 4096, ..WalConfig::default() };
     // The observer's panic aborts each compaction at its first step, so segments accumulate.
-    let wal = Wal::open_observed(path, &config, Arc::new(|| panic!("injected compaction failure"))).unwrap();
+    let wal = Wal::open_observed(path, &config, false, Arc::new(|| panic!("injected compaction failure"))).unwrap();
     let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
     while !LogFiles::new(path).segment_path(2).exists() {
         last += 1;

@@ -71,6 +71,8 @@ impl WalWriter {
         let took = host::now() - start;
         self.flushes.record(took);
         self.is_quick = took <= MAX_INLINE_FLUSH;
+
+        self.storage.record_flush(last)?;
         log.flushed.store(last, Ordering::Release);
         host::current().inspect(|host| host.flushed(LogPosition { log: log.nonce, record: last }));
         log.progress.notify_waiters();

@@ -1,0 +1,55 @@
+//! Flush barriers, which hold output back until the records that it depends on are on disk.
+
+use super::Wal;
+use crate::host::inspection::LogPosition;
+
+/// The log positions (log sequence numbers) that must be on disk before some data may leave the node.
+///
+/// A barrier holds at most one position for each write-ahead log. A cell receives its barrier in
+/// [`Cell::depends`](crate::Cell::depends).
+#[derive(Clone, Default)]
+pub struct FlushBarrier(Vec<(Wal, u64)>);
+
+impl FlushBarrier {
+    /// Returns `true` if the barrier holds no positions, so there is nothing to wait for.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn positions(&self) -> Vec<LogPosition> {
+        self.0.iter().map(|(wal, record)| LogPosition { log: wal.0.nonce, record: *record }).collect()
+    }
+
+    pub(crate) fn add(&mut self, wal: &Wal, position: u64) {
+        match self.0.iter_mut().find(|(w, _)| w.ptr_eq(wal)) {
+            Some((_, known)) => *known = (*known).max(position),
+            None => self.0.push((wal.clone(), position)),
+        }
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        other.0.iter().for_each(|(wal, position)| self.add(wal, *position));
+    }
+
+    /// Stops tracking the log records that have reached the disk, since nothing needs to wait for them.
+    pub(crate) fn prune(&mut self) {
+        self.0.retain(|(wal, position)| wal.flushed() < *position);
+    }
+
+    /// Waits until all the barrier's positions are on disk. Never completes if a log fails first.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe.
+    pub async fn flushed(&self) {
+        for (wal, position) in &self.0 {
+            wal.wait_flushed(*position).await;
+        }
+    }
+}
+
+impl std::fmt::Debug for FlushBarrier {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.0.iter().map(|(_, position)| position)).finish()
+    }
+}
