@@ -46,7 +46,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{oneshot, Notify};
 
 pub use self::barrier::FlushBarrier;
 pub use self::byte_migration::Part;
@@ -139,8 +139,12 @@ trait CompactingStorage: Storage {
         Ok(())
     }
 
-    /// Starts a compaction if enough records have accumulated. Everything appended so far must have been flushed.
-    fn compact(&mut self, _log: &Arc<WalInner>) -> io::Result<()> {
+    /// Starts a compaction if one was requested or enough records have accumulated. Everything appended so far must
+    /// have been flushed.
+    fn compact(&mut self, log: &Arc<WalInner>) -> io::Result<()> {
+        for request in log.compaction_requests.lock().drain(..) {
+            let _ = request.send(Ok(()));
+        }
         Ok(())
     }
 
@@ -230,6 +234,8 @@ struct WalInner {
     /// Wakes the tasks that wait for the log to fail. It is separate from `progress`, so that those tasks are not woken
     /// by every flush.
     failure: Notify,
+    /// The callers of [`Wal::compact`] whose compaction has not started yet.
+    compaction_requests: Mutex<Vec<oneshot::Sender<io::Result<()>>>>,
     catalog: Catalog,
     migrations: Migrations,
     opaque_sets: OnceLock<Arc<opaque_sets::SetHistory>>,
@@ -538,6 +544,7 @@ impl WalInner {
             ended: AtomicBool::new(false),
             progress: Notify::new(),
             failure: Notify::new(),
+            compaction_requests: Mutex::default(),
             catalog: Catalog::new(found.resources),
             migrations: Migrations::default(),
             opaque_sets: OnceLock::new(),

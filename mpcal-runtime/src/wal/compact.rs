@@ -10,12 +10,15 @@
 //! intact, and a crash after it leaves obsolete segments that recovery removes.
 
 use std::io;
+use std::time::Duration;
+
+use tokio::sync::oneshot;
 
 use super::catalog::CatalogEntry;
 use super::entry::Entry;
 use super::files::LogFiles;
 use super::record::{FileHeader, RecordBody, FILE_HEADER_LEN};
-use super::WalInner;
+use super::{Wal, WalInner};
 use crate::host::{self, Access, DiskFile};
 
 /// The number of snapshot bytes that are buffered before each write.
@@ -23,6 +26,39 @@ const WRITE_BATCH_BYTES: usize = 1 << 20;
 
 /// The number of snapshot bytes between two fsyncs. Syncing in small steps keeps the log's own fsyncs from stalling.
 const SYNC_INTERVAL_BYTES: u64 = 4 << 20;
+
+/// The interval at which a requested compaction tries to start while an earlier one is running.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The name in the records that only wake the writer thread. It never has a value.
+const REQUEST_NAME: &str = "compaction/request";
+
+impl Wal {
+    /// Compacts the log now, and waits until the obsolete files are removed. Critical sections keep committing.
+    ///
+    /// A log compacts itself as it grows. Call this to free disk space at once after a large deletion.
+    ///
+    /// # Errors
+    /// Fails if the snapshot cannot be written, which loses no data, or if the log has failed or is closed.
+    ///
+    /// # Cancel safety
+    /// This method is cancel safe. The compaction continues if the future is dropped.
+    pub async fn compact(&self) -> io::Result<()> {
+        let (request, mut outcome) = oneshot::channel();
+        self.0.compaction_requests.lock().push(request);
+
+        while self.check().is_ok() {
+            // The writer thread starts a compaction only after a flush.
+            if !self.0.compaction_requests.lock().is_empty() {
+                self.append(&[Entry::descriptor(REQUEST_NAME, &[])]);
+            }
+            if let Ok(outcome) = host::timeout(RETRY_INTERVAL, &mut outcome).await {
+                return outcome.unwrap_or_else(|_| Err(io::Error::other("the compaction could not start")));
+            }
+        }
+        Err(io::Error::other(self.error().to_string()))
+    }
+}
 
 /// Compacts the log: writes a snapshot of all resources to a new file, which replaces the log's first file. Then
 /// deletes the older log files that the snapshot makes obsolete. Returns the snapshot's length.

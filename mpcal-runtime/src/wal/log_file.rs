@@ -105,6 +105,7 @@ impl LogFile {
     }
 
     fn start_compaction(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
+        let requests = std::mem::take(&mut *inner.compaction_requests.lock());
         let header = self.start_segment(inner.flushed())?;
         self.bytes_since_snapshot = 0;
         let (inner, files, observer) = (inner.clone(), self.files.clone(), self.observer.clone());
@@ -117,6 +118,11 @@ impl LogFile {
             };
             let result = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going)).catch_unwind().await;
             let result = result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(&*panic))));
+
+            for request in requests {
+                let outcome = result.as_ref().map_err(|error| io::Error::new(error.kind(), error.to_string()));
+                let _ = request.send(outcome.map(drop));
+            }
             // The receiver may have been dropped if the log is closed.
             let _ = done.send(result);
         })
@@ -181,7 +187,7 @@ impl CompactingStorage for LogFile {
             self.compaction = None;
             self.finish_compaction(result);
         }
-        if self.bytes_since_snapshot < self.compaction_threshold {
+        if self.bytes_since_snapshot < self.compaction_threshold && inner.compaction_requests.lock().is_empty() {
             return Ok(());
         }
         self.start_compaction(inner)

@@ -483,6 +483,25 @@ async fn all_segments_of_a_log_are_read_and_checked() {
     assert_eq!(sections_in(&path).await.unwrap(), last);
 }
 
+#[tokio::test]
+async fn a_requested_compaction_frees_space() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("wal");
+    let wal = Wal::open_with_watermark(&path, &WalConfig::default()).unwrap();
+    let mut value = Durable::new(&wal, "value", Str::from("")).unwrap();
+    for length in [100_000, 1] {
+        commit(|section| value.write(section, &(), "x".repeat(length).into())).await.unwrap();
+    }
+
+    tokio::try_join!(wal.compact(), wal.compact()).unwrap();
+    assert!(path.metadata().unwrap().len() < 1000);
+    wal.close().await.unwrap();
+    assert!(wal.compact().await.is_err());
+
+    let wal = Wal::open_with_watermark(&path, &WalConfig::default()).unwrap();
+    assert_eq!(wal.unclaimed(), ["value"]);
+}
+
 /// A running node keeps a task waiting on `Wal::failure`, in case the log fails. Successful flushes must not wake that
 /// task.
 #[test]
