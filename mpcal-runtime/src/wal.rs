@@ -23,6 +23,7 @@ mod compat;
 mod content;
 mod deferred;
 mod entry;
+mod extent;
 mod files;
 mod format2;
 mod log_file;

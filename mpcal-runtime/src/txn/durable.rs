@@ -158,7 +158,7 @@ impl<C: DurableCell> DurableHandle<C> {
             let baseline = Mutex::new(DeltaBaseline { state, is_stored });
             Ok(Arc::new(LoggedCell { cell, wal: wal.clone(), name: name.into(), baseline }))
         };
-        wal.claim_typed(name, &types, make).map(|(cell, _)| Self(cell))
+        wal.claim_streaming(name, &types, make).map(|(cell, _)| Self(cell))
     }
 
     /// Adds the cell to the critical section's footprint, and returns the section's buffer of uncommitted changes to

@@ -188,6 +188,7 @@ impl Catalog {
         let mut entries = vec![Entry::whole(&name.into(), &())];
         for (name, change) in content.intended().filter(|_| is_committed).map_or(Vec::new(), |(_, entries)| entries) {
             let known = Arc::make_mut(names.unclaimed.entry(name.to_owned()).or_default());
+            known.load()?;
             let fits = known.add(change);
             fits.ok_or_else(|| {
                 io::Error::new(
@@ -217,6 +218,13 @@ impl Catalog {
     pub(super) fn all_names(&self) -> BTreeSet<String> {
         let names = self.names.lock();
         names.unclaimed.keys().chain(names.claims.keys()).cloned().collect()
+    }
+
+    /// Reads the parts of the unclaimed value `name` that are only in the log's files, and so releases those files.
+    pub(super) fn load(&self, name: &str) -> io::Result<()> {
+        let mut names = self.names.lock();
+        let partial = names.unclaimed.get_mut(name).filter(|content| !content.is_loaded());
+        partial.map_or(Ok(()), |content| Arc::make_mut(content).load())
     }
 
     /// Looks up the resource called `name`, and calls `inspect` with the result. If the resource is not open, no other

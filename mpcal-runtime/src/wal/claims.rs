@@ -95,6 +95,7 @@ impl Wal {
         name: &str,
         make: impl FnOnce(Option<&mut ResourceContent>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
+        self.0.catalog.load(name)?;
         self.0.catalog.claim(name, None, |content| make(content.filter(|content| !content.is_empty())))
     }
 
@@ -109,13 +110,28 @@ impl Wal {
         types: &ResourceTypes,
         make: impl FnOnce(Option<&mut ResourceContent>, Option<&Converter<'_>>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
+        self.0.catalog.load(name)?;
+        self.claim_streaming(name, types, make)
+    }
+
+    /// Opens the resource `name` like [`claim_typed`](Self::claim_typed), without reading all of its stored changes into
+    /// memory first. Unless `make` receives a converter, it may use the content only through [`ResourceContent::take`].
+    pub(crate) fn claim_streaming<R: LoggedResource>(
+        &self,
+        name: &str,
+        types: &ResourceTypes,
+        make: impl FnOnce(Option<&mut ResourceContent>, Option<&Converter<'_>>) -> io::Result<Arc<R>>,
+    ) -> io::Result<(Arc<R>, bool)> {
         let history = self.opaque_sets_for(types);
         let mut renaming_check = Ok(());
         let make_and_record = |content: Option<&mut ResourceContent>| {
             let stored = content.as_ref().and_then(|content| content.descriptor.clone());
-            let content = content.filter(|content| !content.is_empty());
+            let mut content = content.filter(|content| !content.is_empty());
             let is_stored = content.is_some();
             let converter = if is_stored { types.converter(stored.as_deref())? } else { None };
+            if let Some(content) = content.as_mut().filter(|_| converter.is_some()) {
+                content.load()?;
+            }
 
             let open = || make(content, converter.as_ref());
             let (resource, renamings) = match history {

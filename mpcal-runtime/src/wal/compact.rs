@@ -112,6 +112,7 @@ async fn write_snapshot(
     };
     let mut until = header.after;
     for name in inner.catalog.all_names() {
+        inner.catalog.load(&name)?;
         let (position, descriptor, emit) = inner.catalog.with_entry(&name, |entry| match entry {
             CatalogEntry::Live(holder, descriptor) => {
                 let _gate = holder.commit_lock().lock();

@@ -4,6 +4,7 @@
 //! content.
 
 use std::collections::VecDeque;
+use std::io;
 use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
@@ -13,8 +14,13 @@ use super::entry::{
     apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed, Entry, NamedChanges,
 };
 use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, SEVERAL, WHOLE};
+use super::extent::{Extent, FileOffset};
 use crate::base::encoding::decode;
+use crate::value::opaque::interning::with_interning;
 use crate::value::Data;
+
+/// The number of chunks after which recovery leaves a value's further changes in the log's files.
+const MAX_RECOVERED_CHUNKS: usize = 4;
 
 /// The stored value of one resource, still in the encoding of the write-ahead log. It consists of the last complete
 /// value, followed by all later deltas.
@@ -22,6 +28,9 @@ use crate::value::Data;
 pub(crate) struct ResourceContent {
     /// The length-prefixed changes, packed into chunks of about [`CHUNK_BYTES`] bytes.
     chunks: VecDeque<Vec<u8>>,
+    /// The changes that follow those in `chunks`. Only [`take`](Self::take) reads them from the log's files, so any
+    /// other use of the value needs [`load`](Self::load) first.
+    extents: Vec<Extent>,
     /// An encoded description of the types with which the resource's value was written, used to detect type changes. It
     /// is `None` if the value was written before version 5 of the log format, which introduced these descriptions.
     pub(super) descriptor: Option<Arc<[u8]>>,
@@ -79,28 +88,54 @@ impl ResourceContent {
     /// Updates the resource's stored value with `change`, the encoded payload of one log entry. Returns `None` if
     /// `change` is malformed, or if it is a delta and there is no earlier value to apply it to.
     pub(super) fn add(&mut self, change: &[u8]) -> Option<()> {
+        self.add_from(change, None)
+    }
+
+    /// Adds `change` like [`add`](Self::add). If it was read from a file, in which it ends at `end`, it may stay there.
+    pub(super) fn add_from(&mut self, change: &[u8], end: Option<FileOffset<'_>>) -> Option<()> {
         if let Some((&DESCRIPTOR, descriptor)) = change.split_first() {
             self.descriptor = Some(descriptor.into());
             return Some(());
         }
         if let Some((&SEVERAL, mut rest)) = change.split_first() {
             while !rest.is_empty() {
-                self.add_one(take_framed(&mut rest)?)?;
+                let part = take_framed(&mut rest)?;
+                self.add_one(part, end.map(|end| end.before(rest)))?;
             }
             return Some(());
         }
-        self.add_one(change)
+        self.add_one(change, end)
     }
 
-    fn add_one(&mut self, change: &[u8]) -> Option<()> {
+    fn add_one(&mut self, change: &[u8], end: Option<FileOffset<'_>>) -> Option<()> {
         if supersedes_earlier(change)? {
+            self.extents.clear();
             self.chunks.truncate(1);
             self.chunks.iter_mut().for_each(Vec::clear);
         } else if self.chunks.is_empty() {
             return None;
         }
-        self.push(change);
+
+        match end.filter(|_| self.chunks.len() >= MAX_RECOVERED_CHUNKS) {
+            Some(end) => self.extents.push(Extent::new(change, end)),
+            None => self.push(change),
+        }
         Some(())
+    }
+
+    /// Returns `true` if all changes are in memory.
+    pub(super) fn is_loaded(&self) -> bool {
+        self.extents.is_empty()
+    }
+
+    /// Reads the changes that recovery has left in the log's files.
+    pub(super) fn load(&mut self) -> io::Result<()> {
+        let mut change = Vec::new();
+        for extent in std::mem::take(&mut self.extents) {
+            extent.read(&mut change).inspect_err(|_| self.is_lost = true)?;
+            self.push(&change);
+        }
+        Ok(())
     }
 
     /// Returns the tentative writes that are stored here, with the id of the Paxos proposal that decides whether they
@@ -173,7 +208,11 @@ impl ResourceContent {
     ///
     /// To save memory, each chunk of changes is freed once it has been applied. If a chunk after the first fails to
     /// decode, the stored value is therefore unavailable until the log is opened again.
-    pub(crate) fn take<T: Data>(&mut self, mut value: T) -> Option<T> {
+    pub(crate) fn take<T: Data>(&mut self, value: T) -> Option<T> {
+        with_interning(|| self.apply_to(value))
+    }
+
+    fn apply_to<T: Data>(&mut self, mut value: T) -> Option<T> {
         if self.is_lost {
             return None;
         }
@@ -189,6 +228,12 @@ impl ResourceContent {
         self.chunks.pop_front();
         while let Some(chunk) = self.chunks.pop_front() {
             apply_chunk(&mut value, &chunk)?;
+        }
+
+        let mut change = Vec::new();
+        for extent in std::mem::take(&mut self.extents) {
+            extent.read(&mut change).inspect_err(|error| tracing::error!(%error, "cannot read the log")).ok()?;
+            apply_change(&mut value, &change)?;
         }
         Some(value)
     }

@@ -10,6 +10,7 @@ use std::io::{self, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::extent::SourceFile;
 use super::read::{check_schema_number, damaged, LogContents, LogReader};
 use super::record::{FileHeader, FILE_HEADER_LEN};
 use super::WalConfig;
@@ -162,7 +163,8 @@ impl LogFiles {
         let (mut contents, mut bytes_since_snapshot, mut end) = (LogContents::default(), 0, 0);
         let afters: Vec<u64> = parts.iter().skip(1).map(|part| part.header.after).collect();
         for (n, SegmentReader { path, reader, header }) in parts.iter_mut().enumerate() {
-            end = contents.read(reader, header, afters.get(n).copied()).map_err(with_path(path))?;
+            let file = SourceFile::open(&*self.disk, path)?;
+            end = contents.read(reader, &file, header, afters.get(n).copied()).map_err(with_path(path))?;
             bytes_since_snapshot += end - FILE_HEADER_LEN as u64 - header.snapshot_length;
         }
         let (first, last) = (&parts[0], &parts[parts.len() - 1]);

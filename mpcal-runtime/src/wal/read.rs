@@ -5,9 +5,11 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
+use std::sync::Arc;
 
 use super::byte_migration::migrate_content;
 use super::content::ResourceContent;
+use super::extent::{FileOffset, SourceFile};
 use super::record::{is_torn, is_zero, take_entry, FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN};
 use super::WalConfig;
 
@@ -178,6 +180,7 @@ impl LogContents {
     pub(super) fn read<R: Read>(
         &mut self,
         reader: &mut LogReader<R>,
+        file: &Arc<SourceFile>,
         header: &FileHeader,
         next: Option<u64>,
     ) -> io::Result<u64> {
@@ -194,6 +197,7 @@ impl LogContents {
                     let is_snapshot = at < snapshot_end;
                     self.record(
                         &record[RECORD_HEADER_LEN..RECORD_HEADER_LEN + head.length as usize],
+                        FileOffset { file, offset: at + RECORD_HEADER_LEN as u64 + head.length },
                         head.position,
                         is_snapshot,
                     )?;
@@ -224,17 +228,18 @@ impl LogContents {
     pub(super) fn migrate(&mut self, stored: u32, config: &WalConfig) -> io::Result<()> {
         let Some(hook) = config.migrate.filter(|_| stored != config.schema) else { return Ok(()) };
         for (name, content) in &mut self.resources {
+            content.load()?;
             *content = migrate_content(name, stored, content, hook).map_err(damaged)?;
         }
         Ok(())
     }
 
     /// Replays one log record: appends each change in the record to the data read so far for the changed resource.
-    /// `rest` is the record's body, and `position` is its sequence number.
+    /// `rest` is the record's body, which ends at `end`, and `position` is its sequence number.
     ///
     /// A change is skipped if the resource's snapshot was taken at or after `position`, because the snapshot then
     /// includes the change.
-    fn record(&mut self, mut rest: &[u8], position: u64, is_snapshot: bool) -> io::Result<()> {
+    fn record(&mut self, mut rest: &[u8], end: FileOffset<'_>, position: u64, is_snapshot: bool) -> io::Result<()> {
         while !rest.is_empty() {
             let unreadable = || damaged(format!("cannot decode the record at position {position}"));
             let (name, change) = take_entry(&mut rest).ok_or_else(unreadable)?;
@@ -248,7 +253,7 @@ impl LogContents {
                 continue;
             }
             content
-                .add(change)
+                .add_from(change, Some(end.before(rest)))
                 .ok_or_else(|| damaged(format!("the log has a delta for `{name}` but no base value")))?;
         }
         Ok(())

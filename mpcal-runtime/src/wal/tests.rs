@@ -502,6 +502,35 @@ async fn a_requested_compaction_frees_space() {
     assert_eq!(wal.unclaimed(), ["value"]);
 }
 
+#[tokio::test]
+async fn a_large_value_stays_on_disk_until_it_is_opened_converted_or_compacted() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = || Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
+    let items: Seq<Str> = (0..20).map(|n| n.to_string().repeat(100_000).into()).collect();
+
+    let wal = open();
+    for name in ["opened", "converted", "unclaimed"] {
+        let mut log = DurableLog::new(&wal, name).unwrap();
+        for length in 1..=items.len() {
+            commit(|section| log.write(section, &(), items.part(0, length))).await.unwrap();
+        }
+    }
+    wal.close().await.unwrap();
+
+    for names in [["opened", "converted"], ["opened", "unclaimed"]] {
+        let wal = open();
+        let is_on_disk = |entry| matches!(entry, catalog::CatalogEntry::Unclaimed(content) if !content.is_loaded());
+        assert!(wal.0.catalog.with_entry("opened", is_on_disk));
+
+        wal.migrate("converted", 1, |items: Seq<Str>| Ok(items)).unwrap();
+        for name in names {
+            assert!(DurableLog::<Str>::new(&wal, name).unwrap().load() == items, "{name}");
+        }
+        wal.compact().await.unwrap();
+        wal.close().await.unwrap();
+    }
+}
+
 /// A running node keeps a task waiting on `Wal::failure`, in case the log fails. Successful flushes must not wake that
 /// task.
 #[test]

@@ -5,6 +5,8 @@
 //! derived from its encoding. Schemas, migrations and the interpreter therefore need no special case.
 
 mod codec;
+#[doc(hidden)]
+pub mod interning;
 pub(crate) mod name;
 pub mod readable;
 #[doc(hidden)]
@@ -269,7 +271,7 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
             // The set's name is ignored, so that stored values survive a renaming of the constant.
             Encoded::Opaque(parts) => Self::decode(parts.format, Bytes::copy_from_slice(parts.payload)),
         }));
-        element?.map_err(de::Error::custom)
+        element?.map(interning::intern).map_err(de::Error::custom)
     }
 }
 

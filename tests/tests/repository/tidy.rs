@@ -44,7 +44,7 @@ fn dependencies_are_confined_to_wrapper_modules() {
             ],
         ),
         ("rmp_serde::", &["mpcal-values/src/value/opaque/codec.rs"]),
-        ("xxhash_rust::", &["mpcal-values/src/steps/tail.rs", "mpcal-values/src/value/opaque/name.rs"]),
+        ("xxhash_rust::", &["mpcal-values/src/steps/tail.rs", "mpcal-values/src/value/opaque/"]),
         ("lz4_flex::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("vm_memory::", &["mpcal-runtime/src/step_log/file.rs"]),
         ("lz4_flex::", &["mpcal-check/src/trace/recording.rs"]),

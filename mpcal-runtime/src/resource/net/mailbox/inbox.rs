@@ -11,6 +11,7 @@ use super::unread::Charge;
 use super::wire::{self, violation};
 use super::{MailboxConfig, Message};
 use crate::resource::local::queue::Queue;
+use crate::value::opaque::interning::with_interning;
 
 /// The error message with which a connection is closed after the same remote process has opened a newer connection.
 pub(super) const SUPERSEDED: &str = "connection superseded by a newer one from the same peer";
@@ -57,7 +58,7 @@ impl<M: Message> Inbox for Queue<M> {
     }
 
     fn decode(&self, payload: &[u8]) -> io::Result<Decoded> {
-        Ok(Box::new(decode::<M>(payload)?))
+        Ok(Box::new(with_interning(|| decode::<M>(payload))?))
     }
 
     fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {

@@ -1,0 +1,61 @@
+//! Interning of opaque values during deserialization.
+//!
+//! Clones of an opaque value share their memory, but each clone is encoded separately. Interning restores the sharing,
+//! so that a state which is read from a log or a peer is no larger than the original.
+
+use std::any::{Any, TypeId};
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::hash::BuildHasher;
+use std::sync::{Arc, Weak};
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Opaque;
+
+/// The contents of the deserialized values, by hash. A collision only prevents sharing. The references are weak,
+/// because replaying a log also deserializes values that later changes remove.
+type Table = HashMap<u64, Weak<dyn Any + Send + Sync>>;
+
+thread_local! {
+    static TABLE: RefCell<Option<Table>> = const { RefCell::new(None) };
+}
+
+/// A guard that restores the table of the enclosing scope, even after a panic.
+struct Scope(Option<Table>);
+
+impl Drop for Scope {
+    fn drop(&mut self) {
+        TABLE.set(self.0.take());
+    }
+}
+
+/// Runs `deserialize`. Equal opaque values that it deserializes on this thread share their memory.
+pub fn with_interning<R>(deserialize: impl FnOnce() -> R) -> R {
+    let _scope = Scope(TABLE.replace(Some(Table::new())));
+    deserialize()
+}
+
+/// Returns an equal value from the current scope of [`with_interning`], or else `value`.
+pub(super) fn intern<T: Send + Sync + 'static, S: 'static>(value: Opaque<T, S>) -> Opaque<T, S> {
+    TABLE.with_borrow_mut(|table| {
+        let Some(table) = table else { return value };
+        let (is_value, bytes) = value.key();
+        let hash = table.hasher().hash_one((TypeId::of::<S>(), is_value, xxh3_64(bytes)));
+
+        let content = table.get(&hash).and_then(|content| content.upgrade()?.downcast().ok());
+        let earlier = content.map(|content| Opaque { head: value.head, content, set: value.set });
+        if let Some(earlier) = earlier.filter(|earlier| *earlier == value) {
+            return earlier;
+        }
+
+        // Leaving spare capacity after a sweep amortizes its cost.
+        if table.len() == table.capacity() {
+            table.retain(|_, content| content.strong_count() > 0);
+            table.reserve(table.len() / 2);
+        }
+        let content = Arc::downgrade(&value.content);
+        table.insert(hash, content);
+        value
+    })
+}
