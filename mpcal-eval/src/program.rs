@@ -65,6 +65,7 @@ pub struct Checks {
     /// The temporal conjuncts of the specification. They are compiled only if there is a liveness property.
     pub fairness: Vec<Temporal>,
     /// The predicates of those conjuncts that must be evaluated in each state, because TLC reports their errors.
+    #[doc(hidden)]
     pub fairness_guards: Vec<usize>,
     /// The liveness properties, each with its name.
     pub liveness: Vec<(Arc<str>, Temporal)>,
@@ -322,6 +323,7 @@ impl Program {
     }
 
     /// Runs `work`, which repeats an evaluation, and then undoes its calls of `TLCSet`.
+    #[doc(hidden)]
     pub fn preserving_registers<T>(&self, work: impl FnOnce() -> T) -> T {
         if !self.is_stateful {
             return work();

@@ -33,10 +33,13 @@ pub struct Options {
     /// `true` to compile [probes](crate::Probes) into the invariants and the next-state relation.
     pub has_probes: bool,
     /// `true` to print and write nothing while the assumptions and constants are evaluated.
+    #[doc(hidden)]
     pub mutes_setup: bool,
     /// The system properties that `TLCGet("-Dname")` reads, by name.
+    #[doc(hidden)]
     pub properties: BTreeMap<String, String>,
     /// The model values in the order of the configuration, by which TLC's binary format identifies them.
+    #[doc(hidden)]
     pub model_values: Vec<Arc<str>>,
 }
 
