@@ -17,6 +17,7 @@ mod bounds;
 mod builtins;
 mod calls;
 mod embedding;
+mod environment;
 mod explain;
 mod frames;
 mod guard;
@@ -265,7 +266,9 @@ impl<'s> Compiler<'s> {
             }
             TermKind::Variable(variable) => Code::Variable(*variable as u32),
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.reference(t),
-            TermKind::Builtin(builtin, operands) => self.builtin(t, *builtin, operands),
+            TermKind::Builtin(builtin, operands) => {
+                self.environment_access(t).unwrap_or_else(|| self.builtin(t, *builtin, operands))
+            }
             TermKind::Lambda(..) => Code::failing(location, "an operator is used where a value is expected"),
             TermKind::Unsupported(message) => Code::failing(location, &**message),
             TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::value),

@@ -39,6 +39,12 @@ pub trait Host: Send + Sync {
         Vec::new()
     }
 
+    /// Returns the value of one environment variable, or a message if it must not be read.
+    #[doc(hidden)]
+    fn environment_variable(&self, name: &str) -> Result<Option<String>, String> {
+        Ok(self.environment().into_iter().find(|(own, _)| own == name).map(|(_, value)| value))
+    }
+
     /// Returns the fields of `TLCGet("config")` that the caller knows better than the evaluator, such as `deadlock`,
     /// `depth` and `traces`.
     fn settings(&self) -> Vec<(&'static str, Value)> {

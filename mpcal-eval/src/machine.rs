@@ -109,6 +109,8 @@ pub(crate) struct Machine {
     pub(crate) shared: SharedValues,
     pub(crate) run: Arc<Run>,
     pub(crate) random: fastrand::Rng,
+    /// The environment variables that this thread has read by name. Strings are never reclaimed.
+    pub(crate) environment: HashMap<ValueId, Option<ValueId>>,
     /// The value of `TLCGet("level")` in the current state: 1 for an initial state, and 0 outside any state.
     pub(crate) level: u32,
     /// `true` while steps are computed a second time, for display. Operators must then print and write nothing.
@@ -172,6 +174,7 @@ impl Machine {
             shared: SharedValues::new(Arc::new(SharedStore::new())),
             random: fastrand::Rng::with_seed(run.options.seed),
             run,
+            environment: HashMap::default(),
             level: 0,
             is_replaying: false,
             traced_arguments: Vec::new(),

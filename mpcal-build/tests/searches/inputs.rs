@@ -50,9 +50,11 @@ fn another_seed_prevents_resuming_after_a_random_choice() {
 #[cfg(unix)]
 fn a_changed_variable_or_command_output_prevents_resuming() {
     let script = format!(r#"BAD=50 "$0" {START} --allow-commands && BAD=1 "$0" {RESUME} --allow-commands"#);
-    for (text, part) in
-        [("IOEnv.BAD", "a variable of"), (r#"IOExec(<<"sh", "-c", "printf $BAD">>).stdout"#, "the output of")]
-    {
+    for (text, part) in [
+        ("IOEnv.BAD", "variable BAD has changed"),
+        ("(IOEnv @@ <<>>).BAD", "a variable of"),
+        (r#"IOExec(<<"sh", "-c", "printf $BAD">>).stdout"#, "the output of"),
+    ] {
         super::expect_script(&counter(&format!("Bad == atoi({text})"), "Bad"), &script, 2, part);
     }
 }
@@ -67,4 +69,23 @@ fn processes_compare_only_what_they_can_read() {
     }
 
     counter("", "-Len(IOEnv.PATH)").expect("verify --processes 2 M.tla", 0, " 21 distinct");
+}
+
+#[test]
+#[cfg(unix)]
+fn only_the_variables_that_were_read_prevent_resuming() {
+    let definitions = r"Env == IOEnv Get(name) == IF name \in DOMAIN Env THEN atoi(Env[name]) ELSE 0";
+    let project = counter(definitions, r#"atoi(IOEnv.BAD) + Get("BAD") + Get("STEP" \o ToString(x))"#);
+
+    for (variables, code, part) in [("x=2 OTHER=new", 0, " 21 distinct"), ("STEP1=1", 2, "STEP1 has changed")] {
+        let script = format!(r#"rm -f saved; export BAD=50; x=1 "$0" {START} && {variables} "$0" {RESUME}"#);
+        super::expect_script(&project, &script, code, part);
+    }
+}
+
+#[test]
+fn a_resumed_search_knows_the_path_to_each_state() {
+    let project = counter("INSTANCE TLCExt", r"IF Trace = [n \in 1..16 |-> [x |-> n - 1]] THEN x ELSE -1");
+    project.expect(START, 0, "saved a checkpoint");
+    project.expect(RESUME, 1, "x = 15");
 }

@@ -155,7 +155,7 @@ fn trace(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
         0 | 1 => Some(Vec::new()),
         level => m.run.history().and_then(|history| history.states_before(level)),
     };
-    let earlier = earlier.ok_or_else(|| m.fail("`Trace` has no value here: a checkpoint does not hold the paths"))?;
+    let earlier = earlier.ok_or_else(|| m.fail("`Trace` has no value here: the path to this state is unknown"))?;
 
     let mut states: Vec<_> = earlier.iter().map(|state| m.store.intern_value(state)).collect();
     states.push(record(m, &fields));

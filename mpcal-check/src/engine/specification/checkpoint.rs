@@ -19,6 +19,8 @@ struct Header {
     names: Vec<u8>,
     witness_counts: Vec<u64>,
     initial_exclusions: Vec<bool>,
+    /// The step to each state, or no bytes if the specification does not read them.
+    history: Vec<u8>,
 }
 
 impl Specification {
@@ -43,6 +45,7 @@ impl Specification {
             names: context.program.save_names(),
             witness_counts: context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect(),
             initial_exclusions: context.initial_exclusions.lock().clone(),
+            history: context.history.as_ref().map(|history| history.save()).unwrap_or_default(),
         };
         let saved = postcard::to_allocvec(&header).ok()?;
 
@@ -77,6 +80,9 @@ impl Specification {
             count.store(saved, Ordering::Relaxed);
         }
         *context.initial_exclusions.lock() = header.initial_exclusions;
+        if let Some(history) = &context.history {
+            history.restore(&header.history).map_err(|_| MISMATCH)?;
+        }
 
         let has_flags = appended_flags(rest).is_some_and(|[flags]| context.program.probes().restore(&flags));
         self.has_lost_flags.store(!has_flags, Ordering::Relaxed);

@@ -10,12 +10,14 @@ use mpcal_eval::spec::Spec;
 use mpcal_eval::{Evaluator, History, Program};
 use mpcal_values::Value;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
 use super::records::{record, ActionRecords};
 use super::terms;
 use crate::model::system::StateVector;
 
 /// The step by which a state was reached.
+#[derive(Serialize, Deserialize)]
 struct Arrival {
     predecessor: Box<StateVector>,
     action: Option<Value>,
@@ -63,6 +65,20 @@ impl SearchTree {
         });
         program.set_history(Arc::<Self>::downgrade(&tree));
         Some(tree)
+    }
+
+    /// Encodes the steps for a checkpoint.
+    pub(super) fn save(&self) -> Vec<u8> {
+        let steps = self.steps.lock();
+        let arrivals: Vec<_> = steps.arrivals.iter().collect();
+        postcard::to_allocvec(&arrivals).expect("serializing to memory cannot fail")
+    }
+
+    /// Adds the steps that [`save`](Self::save) has encoded.
+    pub(super) fn restore(&self, saved: &[u8]) -> postcard::Result<()> {
+        let arrivals: Vec<(Vec<u32>, Arrival)> = postcard::from_bytes(saved)?;
+        self.steps.lock().arrivals.extend(arrivals);
+        Ok(())
     }
 
     #[cold]

@@ -17,8 +17,10 @@ use crate::model::fingerprint::checksum;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Input {
     File(String),
-    /// The environment variables that the specification can name.
+    /// The environment variables that the specification can name, if it uses `IOEnv` as a whole.
     Environment,
+    /// The environment variable with this name.
+    Variable(String),
     /// A command, with a hash of its additional environment variables.
     Command(Vec<String>, u64),
 }
@@ -59,6 +61,7 @@ impl Input {
         match self {
             Self::File(path) => format!("the file {path}"),
             Self::Environment => "a variable of `IOEnv`".to_owned(),
+            Self::Variable(name) => format!("the environment variable {name}"),
             Self::Command(words, _) => format!("the output of the command {words:?}"),
         }
     }
@@ -120,6 +123,9 @@ impl RecordingHost {
             _ if self.read.lock().contains(input) => true,
             Input::File(path) => self.inner.read_file(path).ok().as_deref().and_then(content) == old,
             Input::Environment => self.environment_content(&self.inner.environment()) == old,
+            Input::Variable(name) => {
+                self.inner.environment_variable(name).is_ok_and(|value| content(&encode(&value)) == old)
+            }
             // A command can have effects, so its output is compared only when the specification runs it.
             Input::Command(..) => true,
         }
@@ -189,6 +195,12 @@ impl Host for RecordingHost {
         // This method cannot fail, so the entry of a peer is replaced, and the next comparison finds a conflict.
         self.inputs.lock().contents.insert(Input::Environment, self.environment_content(&variables));
         variables
+    }
+
+    fn environment_variable(&self, name: &str) -> Result<Option<String>, String> {
+        let value = self.inner.environment_variable(name)?;
+        self.record(Input::Variable(name.to_owned()), || content(&encode(&value)))?;
+        Ok(value)
     }
 
     fn settings(&self) -> Vec<(&'static str, Value)> {
