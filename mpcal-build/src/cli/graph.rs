@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use mpcal_check::{StateStatus, System, Worker};
+use mpcal_check::{Component, StateStatus, System, Worker};
 
 /// The maximum number of states in a graph. A larger graph is unreadable.
 const MAX_STATES: usize = 2_000;
@@ -32,7 +32,10 @@ pub(super) fn dot(system: &impl System, checks_deadlock: bool) -> Result<String,
             Ok(StateStatus::Goes) if steps.is_empty() && checks_deadlock => Some("deadlock".to_owned()),
             standing => standing.err().map(|failure| failure.to_string()),
         };
-        let lines = worker.components(&row).into_iter().map(|component| component.to_string());
+
+        let components = worker.components(&row);
+        Component::check_exportable(&components)?;
+        let lines = components.iter().map(ToString::to_string);
         let label: String = lines.chain(failure.clone()).map(|line| line + "\n").collect();
         let width = if at < initial_count { ", penwidth=3" } else { "" };
         let colour = if failure.is_some() { ", color=red, fontcolor=red" } else { "" };

@@ -24,7 +24,7 @@ mod warnings;
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::{self, Fault, Predicate, Process, Program, StateView, Successors, Suspects};
@@ -90,7 +90,7 @@ pub struct Interpreted {
     has_lost_flags: AtomicBool,
     /// The variant of a model with opaque types that simulations use, or the reason why it cannot be built.
     #[cfg(feature = "runtime")]
-    simulated: std::sync::OnceLock<Result<Box<Interpreted>, String>>,
+    simulated: OnceLock<Result<Box<Interpreted>, String>>,
 }
 
 /// Options that control how a report shows states and how detailed its coverage is.
@@ -150,6 +150,8 @@ struct ModelContext {
     alias: Option<Predicate>,
     /// The concatenated state vectors of all initial states.
     initial: Vec<u32>,
+    /// The message of the first evaluation that ran out of memory.
+    stop_reason: OnceLock<String>,
 }
 
 /// A predicate that the search evaluates, with the name of the invariant, constraint or property that it comes from.
@@ -374,9 +376,19 @@ impl ModelContext {
         globals.chain(processes).collect()
     }
 
+    /// Returns the text of an evaluation error. If memory is the cause, also tells the search to stop.
+    #[cold]
+    fn message(&self, fault: &Fault) -> String {
+        let message = describe_fault(&self.sources, fault);
+        if fault.message.starts_with("out of memory: ") {
+            self.stop_reason.get_or_init(|| message.clone());
+        }
+        message
+    }
+
     /// Returns the failure for an evaluation error in the invariant or property `name`.
     fn evaluation_failure(&self, name: &Arc<str>, fault: &Fault) -> Failure {
-        Failure::Evaluation(name.clone(), EvalError(describe_fault(&self.sources, fault)))
+        Failure::Evaluation(name.clone(), EvalError(self.message(fault)))
     }
 
     /// Interprets the next critical section of process `n` from `state`, with every combination of nondeterministic
@@ -396,7 +408,7 @@ impl ModelContext {
         };
         let failure = fault.map(|fault| {
             let (name, label) = (self.name(process), process.label());
-            Failure::Step(format!("{name} at {label}: {}", describe_fault(&self.sources, &fault)).into())
+            Failure::Step(format!("{name} at {label}: {}", self.message(&fault)).into())
         });
         (touched, Outcomes { transitions: ways.into_iter().map(way).collect(), failure, is_done: process.has_ended() })
     }
@@ -432,6 +444,10 @@ impl System for Interpreted {
     fn fairness(&self) -> Vec<Fairness> {
         let names = self.shared.first.iter().map(|process| self.shared.name(process));
         fairness_of(names, self.shared.program.is_fair())
+    }
+
+    fn stop_reason(&self) -> Option<String> {
+        self.shared.stop_reason.get().cloned()
     }
 
     fn keep(&self) -> Option<Vec<u8>> {

@@ -221,19 +221,27 @@ fn write_states(f: &mut fmt::Formatter<'_>, states: &[State]) -> fmt::Result {
     Ok(())
 }
 
-impl State {
-    /// Fails if a value of `states` has been shortened for display, so that a program would take an excerpt for the value.
+impl Component {
+    /// Fails if a value has been shortened for display, so that a program would take an excerpt for the value.
     #[doc(hidden)]
-    pub fn check_exportable(states: &[Self]) -> Result<(), String> {
-        let is_shortened = |variable: &&Component| match &variable.value {
+    pub fn check_exportable(components: &[Self]) -> Result<(), String> {
+        let is_shortened = |variable: &&Self| match &variable.value {
             ComponentValue::Value(Value::Model(text)) => text.as_str().ends_with('…'),
             ComponentValue::Value(_) | ComponentValue::Process(..) => false,
         };
 
-        match states.iter().flat_map(|state| &state.components).find(is_shortened) {
+        match components.iter().find(is_shortened) {
             Some(variable) => Err(format!("the value of {} is too large to export", variable.name)),
             None => Ok(()),
         }
+    }
+}
+
+impl State {
+    /// Fails if a value of `states` has been shortened for display.
+    #[doc(hidden)]
+    pub fn check_exportable(states: &[Self]) -> Result<(), String> {
+        states.iter().try_for_each(|state| Component::check_exportable(&state.components))
     }
 
     /// Decodes `state` for display. `from` is the predecessor and the action that led to `state`, or `None` for an

@@ -24,6 +24,11 @@ impl Dump {
 
     pub(crate) fn push(&mut self, state: &[Component]) {
         let Ok(out) = &mut self.out else { return };
+        if let Err(cause) = Component::check_exportable(state) {
+            self.out = Err(io::Error::other(cause));
+            return;
+        }
+
         self.count += 1;
         let variables: String = state.iter().map(|variable| format!("/\\ {variable}\n")).collect();
         if let Err(error) = writeln!(out, "State {}:\n{variables}", self.count) {

@@ -6,12 +6,15 @@ use mpcal_values::Value;
 
 use super::Expressions;
 use crate::difference::Difference;
-use crate::machine::{Error, Eval, Machine, ReadSet, Size, NEXT, NOW};
+use crate::machine::{Error, ErrorKind, Eval, Machine, ReadSet, Size, NEXT, NOW};
 use crate::spec::LocalId;
 use crate::value::{Exchange, ValueId};
 
 /// The size in bytes to which a thread's values may grow before the next session starts without them.
 const MAX_BYTES: u64 = 128 << 20;
+
+const TOO_REPETITIVE: &str = "out of memory: a value repeats its parts too often to be expanded; bound it with a \
+                              CONSTRAINT, or use `verify --as-tla`, which stores each part once";
 
 /// A value in a [`Session`], which may be a set that has not been built. It is meaningless in any other session.
 #[derive(Clone, Copy, Debug)]
@@ -80,9 +83,10 @@ impl<'e> Session<'e> {
         let ThreadState { machine, exchange, .. } = self.own();
         machine.enter(|m| {
             let value = m.force(value.0)?;
-            exchange
-                .export(&mut m.store, value)
-                .map_err(|part| m.mismatch("a value that is small enough to build", part))
+            exchange.export(&mut m.store, value).map_err(|part| match part.is_set() || part.is_function() {
+                true => m.fail_as(ErrorKind::Stopped, TOO_REPETITIVE),
+                false => m.mismatch("a value that is small enough to build", part),
+            })
         })
     }
 

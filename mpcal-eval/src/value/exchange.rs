@@ -3,7 +3,9 @@
 //! Each collection is converted once: an id remembers its dynamic value, and a dynamic value is recognized by its
 //! address. A new version of a large collection is built by editing a recent one, so the two share their storage.
 
-use foldhash::HashMap;
+use std::ops::Range;
+
+use foldhash::{HashMap, HashSet};
 use mpcal_values::{Address, Function, Str, Value};
 
 use super::{Kind, Store, ValueId};
@@ -14,11 +16,20 @@ const LARGE: usize = 32;
 /// The number of large collections that are remembered as templates.
 const TEMPLATE_COUNT: usize = 16;
 
+/// The number of parts up to which a value is always exported.
+const EXPORTED_PARTS: u64 = 1 << 20;
+
+/// The factor by which a larger value may exceed its storage, by repeating the parts that it shares. Hashing or
+/// printing a dynamic value visits each occurrence of a part.
+const MAX_EXPANSION: u64 = 1 << 16;
+
 /// The conversion caches for one [`Store`]. They use the links of its nodes, so the store must not also be shared.
 #[derive(Default)]
 pub(crate) struct Exchange {
     /// The dynamic value of each converted collection. The link of its node is an index into this list.
     values: Vec<Value>,
+    /// The number of parts of each of `values`, counting each occurrence.
+    part_counts: Vec<u64>,
     /// The imported collections that equal one in `values`, but have another address.
     copies: Vec<Value>,
     /// The id of each collection in `values` and `copies`, by its address. Those lists keep the addresses valid.
@@ -37,6 +48,28 @@ pub(crate) struct Exchange {
 fn common_ends(one: &[ValueId], other: &[ValueId]) -> [usize; 2] {
     let prefix = one.iter().zip(other).take_while(|(a, b)| a == b).count();
     [prefix, one[prefix..].iter().rev().zip(other[prefix..].iter().rev()).take_while(|(a, b)| a == b).count()]
+}
+
+/// Returns `true` if the distinct collections in `value` have fewer than `limit` items in all.
+#[cold]
+fn is_stored_in_fewer(store: &Store, value: ValueId, limit: u64) -> bool {
+    let mut seen = HashSet::default();
+    let mut pending = vec![value];
+    let mut item_count = 0;
+
+    while let Some(part) = pending.pop() {
+        if !matches!(part.kind(), Kind::Set | Kind::Function) || !seen.insert(part) {
+            continue;
+        }
+
+        item_count += store.len(part) as u64;
+        if item_count >= limit {
+            return false;
+        }
+        pending.extend(store.items(part));
+        pending.extend((part.is_function() && !store.is_sequence(part)).then(|| store.shape(part)));
+    }
+    true
 }
 
 impl Exchange {
@@ -90,11 +123,31 @@ impl Exchange {
             }
             scalar => return self.import(store, scalar),
         };
-        self.remember(store, id, value);
+        let part_count = self.count_parts(store, id, 0..store.len(id));
+        self.remember(store, id, value, part_count);
         id
     }
 
-    fn remember(&mut self, store: &mut Store, id: ValueId, value: &Value) {
+    /// Returns the number of parts inside a converted value.
+    #[inline]
+    fn part_count(&self, store: &Store, id: ValueId) -> u64 {
+        if !id.is_set() && !id.is_function() {
+            return 0;
+        }
+        self.part_counts.get(store.heap.link(id).0 as usize).copied().unwrap_or(0)
+    }
+
+    /// Returns the number of parts in the converted entries of `collection` at these positions.
+    fn count_parts(&self, store: &Store, collection: ValueId, positions: Range<usize>) -> u64 {
+        let has_keys = collection.is_function() && !store.is_sequence(collection);
+        let keys = if has_keys { &store.items(store.shape(collection))[positions.clone()] } else { &[] };
+        let items = &store.items(collection)[positions];
+
+        let nested = items.iter().chain(keys).map(|part| self.part_count(store, *part));
+        nested.fold(items.len() as u64, u64::saturating_add)
+    }
+
+    fn remember(&mut self, store: &mut Store, id: ValueId, value: &Value, part_count: u64) {
         self.addresses.extend(value.address().map(|address| (address, id)));
         // The versions of a large collection share most of their storage.
         self.bytes += (4 + store.len(id).min(LARGE) + store.len(id) / 16) * size_of::<Value>();
@@ -103,6 +156,7 @@ impl Exchange {
         }
         store.heap.set_link(id, ValueId(self.values.len() as u32));
         self.values.push(value.clone());
+        self.part_counts.push(part_count);
         if id.is_function() && !store.is_sequence(id) {
             self.functions.insert(store.shape(id), id);
         }
@@ -112,7 +166,8 @@ impl Exchange {
         }
     }
 
-    /// Returns the dynamic value of the forced value `id`. Returns `Err` with a part that is symbolic.
+    /// Returns the dynamic value of the forced value `id`. Returns `Err` with a part that is symbolic, or that exceeds
+    /// [`MAX_EXPANSION`].
     #[inline]
     pub(crate) fn export(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
         Ok(match id.kind() {
@@ -120,10 +175,18 @@ impl Exchange {
             Kind::Integer => Value::Int(store.as_integer(id).unwrap_or_default()),
             Kind::String => Value::Str(self.text(store, id)),
             Kind::Model => Value::Model(self.text(store, id)),
-            Kind::Set | Kind::Function => match self.values.get(store.heap.link(id).0 as usize) {
-                Some(known) => known.clone(),
-                None => self.export_collection(store, id)?,
-            },
+            Kind::Set | Kind::Function => {
+                let value = match self.values.get(store.heap.link(id).0 as usize) {
+                    Some(known) => known.clone(),
+                    None => self.export_collection(store, id)?,
+                };
+
+                let part_count = self.part_count(store, id);
+                if part_count > EXPORTED_PARTS && is_stored_in_fewer(store, id, part_count / MAX_EXPANSION) {
+                    return Err(id);
+                }
+                value
+            }
             Kind::Symbolic | Kind::Place => return Err(id),
         })
     }
@@ -139,6 +202,11 @@ impl Exchange {
         let (len, shape) = (store.len(id), store.shape(id));
         let old = self.values.get(store.heap.link(template).0 as usize).cloned();
         let (removed, added) = (prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix), prefix..len - suffix);
+        let kept_count = match prefix + suffix {
+            0 => 0,
+            _ => self.part_count(store, template).saturating_sub(self.count_parts(store, template, removed.clone())),
+        };
+
         let value = match old {
             Some(Value::Set(mut set)) => {
                 for at in removed {
@@ -179,7 +247,9 @@ impl Exchange {
             }
             _ => self.build(store, id)?,
         };
-        self.remember(store, id, &value);
+
+        let added_count = self.count_parts(store, id, prefix..len - suffix);
+        self.remember(store, id, &value, kept_count.saturating_add(added_count));
         Ok(value)
     }
 

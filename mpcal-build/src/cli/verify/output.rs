@@ -23,6 +23,10 @@ pub(super) fn deliver(
 ) -> Exit {
     let found = &findings.report;
     report::show(sources, &findings.warnings, format);
+    if let Err(cause) = State::check_exportable(found.verdict.states()) {
+        report::note(format, &format!("{cause}, so the counterexample shows only its start"));
+    }
+
     let advice = resume_advice(found, search).unwrap_or_default();
     if format == MessageFormat::Json && flags.checkpoint.is_none() && !advice.is_empty() {
         report::note(format, advice.trim_end());

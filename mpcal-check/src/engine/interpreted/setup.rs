@@ -81,6 +81,7 @@ impl Interpreted {
             sources,
             code,
             alias: None,
+            stop_reason: std::sync::OnceLock::new(),
             first,
             predicates: Vec::new(),
             predicate_results: SharedResults::default(),
