@@ -103,7 +103,7 @@ fn the_drop_in_mode_has_the_messages_and_exit_codes_of_tlc() {
         ("INIT Init NEXT Asserting", 14, "State 2: <Asserting line 11, col 14 to line 11, col 48 of module S>"),
         ("INIT Init NEXT Asserting", 14, "The first argument of Assert evaluated to FALSE"),
         ("INIT Init NEXT Failing", 255, "S.tla:12:16: expected a non-empty sequence"),
-        ("SPECIFICATION Spec INVARIANT Broken", 76, "Error: Evaluating invariant Broken failed."),
+        ("SPECIFICATION Spec INVARIANT Broken", 75, "Error: Evaluating invariant Broken failed."),
         ("SPECIFICATION Missing", 151, "does not define `Missing`"),
     ] {
         specification(entries).expect("as-tlc S", code, part);

@@ -5,11 +5,13 @@
 
 mod coverage;
 mod dump;
+mod error_status;
 mod exploration;
 mod flags;
 mod launcher;
 mod messages;
 mod properties;
+mod snapshot;
 mod verdict;
 
 use std::fs::{self, File};
@@ -23,8 +25,10 @@ use mpcal_check::{Failure, Specification, SpecificationOptions, State};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{with_stack, Sources, SpecCompilation, SpecOptions};
 
+use self::dump::Extent;
 use self::flags::Flags;
 use self::messages::{location, now, Code, Printer, Status};
+use self::snapshot::Snapshots;
 use self::verdict::{Outcome, TracePrinter};
 use super::host::ProcessHost;
 use super::{limits, report, route, MessageFormat};
@@ -141,9 +145,14 @@ impl Run<'_> {
         let print_coverage = || {
             coverage::print(out, &system, compilation.sources(), initial_counts.get().copied().unwrap_or_default());
         };
+        let snapshots = Snapshots::new(flags);
         let latest = Mutex::new((limits::elapsed(), limits::elapsed(), 0));
         let on_progress = |progress: Progress| {
             limits::memory::record(&progress);
+            if let Some(snapshots) = &snapshots {
+                snapshots.update(&system, &progress);
+            }
+
             let (printed_at, covered_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
             *left = progress.left;
             if progress.phase == Phase::States && progress.depth == 0 {
@@ -177,7 +186,7 @@ impl Run<'_> {
         let report = report.map_err(|error| match error {
             mpcal_check::Error::Evaluation(error) => {
                 out.error(Code::General, &error.to_string());
-                Status::SpecEvaluation
+                error_status::of_initial_state(flags)
             }
             other => self.fail(&other.to_string()),
         })?;
@@ -353,7 +362,7 @@ impl Run<'_> {
                     (Code::Tautology, text, Status::LivenessEvaluation)
                 }
                 SetupError::Configuration(cause) => (Code::General, cause, Status::ConfigurationError),
-                SetupError::Initial(cause) => (Code::General, cause, Status::SpecEvaluation),
+                SetupError::Initial(cause) => (Code::General, cause, error_status::of_initial_state(flags)),
                 other if limits::is_interrupted() => (Code::General, other.to_string(), Status::Interrupted),
                 other => (Code::General, other.to_string(), Status::Error),
             };
@@ -370,7 +379,8 @@ impl Run<'_> {
 
     fn write_graph(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
         let Some((path, style)) = &self.flags.dot else { return Ok(()) };
-        dump::graph(outcome.system, outcome.report, path, *style).map_err(|cause| self.fail_to_write(path, cause))?;
+        let extent = Extent { state_count: outcome.report.distinct, expanded_count: u64::MAX };
+        dump::graph(outcome.system, extent, path, *style).map_err(|cause| self.fail_to_write(path, cause))?;
 
         let Some(snapshot) = self.flags.snapshot() else { return Ok(()) };
         let copied = destinations::check(&snapshot).and_then(|()| fs::copy(path, &snapshot));

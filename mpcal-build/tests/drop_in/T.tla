@@ -36,6 +36,12 @@ BrokenForever == []<>BrokenInitially
 Asserts == Assert(x # 1, "one")
 Divides == x' = 1 \div x
 Mistyped == x' = x + "one"
+BrokenLater == x = 0 \/ <<TRUE>>[x + 1]
+Zero == x = 0
+AssertsInitially == Assert(x # 0, "zero")
+Conjoined == []Asserts /\ [][TRUE]_x
+Misplaced == Next /\ ToString(x) \in Nat
+Unset == x' = TLCGet(7)
 
 Mixed == <<P, Q, [u |-> "s", v |-> [u |-> {"v", "u"}]], 2..3, [i \in 0..1 |-> TRUE], Q :> -1, "a b" :> {}, <<>>>>
 Long == [i \in 1..33000 |-> i]

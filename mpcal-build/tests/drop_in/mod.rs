@@ -62,6 +62,15 @@ const CASES: &[(&str, &str, i32, &str)] = &[
     ("", "SPECIFICATION Spec CONSTRAINT Asserts", 14, ""),
     ("", "INIT Init NEXT Divides", 255, ""),
     ("", "INIT Init NEXT Mistyped", 75, ""),
+    ("", "INIT Init NEXT Misplaced", 255, ""),
+    ("", "INIT Init NEXT Unset", 75, ""),
+    ("-dfid 9", "INIT Init NEXT Mistyped", 255, ""),
+    ("-simulate num=1", "SPECIFICATION Spec INVARIANT BrokenInitially", 255, "While working on the initial state"),
+    ("", "SPECIFICATION Spec INVARIANT BrokenLater", 75, "Evaluating invariant BrokenLater failed"),
+    ("", "SPECIFICATION Spec INVARIANT Asserts CONSTRAINT Zero", 14, "Evaluating invariant Asserts failed"),
+    ("", "SPECIFICATION Spec CONSTRAINT AssertsInitially", 75, ""),
+    ("", "SPECIFICATION Spec PROPERTY Conjoined", 76, "Evaluating invariant"),
+    ("-continue", "SPECIFICATION Spec INVARIANT Small POSTCONDITION Edges", 10, "Postcondition Edges"),
 ];
 
 #[test]
@@ -79,6 +88,12 @@ fn tlc_confirms_the_expectations_of_the_drop_in_mode() {
     let wrong: Vec<_> =
         runs.filter(|((.., code, part), (found, text))| *found != Some(*code) || !text.contains(part)).collect();
     assert!(wrong.is_empty(), "{wrong:?}");
+}
+
+#[test]
+fn no_postcondition_is_evaluated_after_an_evaluation_error() {
+    let text = project("INIT Init NEXT Mistyped POSTCONDITION Diameter").expect("as-tlc T", 75, "");
+    assert!(!text.contains("diameter"), "{text}");
 }
 
 #[test]

@@ -73,3 +73,38 @@ fn a_failed_write_is_not_a_success() {
         assert_eq!(output.status.code(), Some(code), "{arguments}");
     }
 }
+
+#[test]
+fn no_dump_holds_a_shortened_value() {
+    let module = r"---- MODULE M ----
+EXTENDS Naturals
+VARIABLE x
+Wide(part) == [k \in 1..100 |-> part]
+Init == x = Wide(Wide(Wide(0)))
+Next == UNCHANGED x
+====";
+
+    for (flags, code) in [("verify --dump", 2), ("verify --graph", 2), ("as-tlc -dump", 255), ("as-tlc -dump dot", 255)]
+    {
+        let project = Project::new(&[("M.tla", module), ("M.cfg", "INIT Init NEXT Next")]);
+        project.expect(&format!("{flags} out M.tla"), code, "the value of x is too large to export");
+    }
+}
+
+#[test]
+#[cfg(unix)]
+fn a_snapshot_exists_during_the_search_and_has_no_effects() {
+    let module = r#"---- MODULE M ----
+EXTENDS Naturals, TLC, IOUtils
+VARIABLE x
+ASSUME TLCSet(1, 0)
+Init == x = 0 /\ TLCSet(1, TLCGet(1) + 1)
+Next == x' = 1 - x
+Inv == TLCGet(1) = 1 /\ (x = 1 => IOExec(<<"cp", "g_snapshot.dot", "seen">>).exitValue = 0)
+===="#;
+    let project = Project::new(&[("M.tla", module), ("M.cfg", "INIT Init NEXT Next INVARIANT Inv")]);
+    project.expect("as-tlc --allow-commands -dump dot,snapshot g.dot M", 0, "");
+
+    let seen = fs::read_to_string(project.path("seen")).unwrap();
+    assert!(seen.contains("x = 0") && seen.ends_with("}\n}\n"), "{seen}");
+}

@@ -14,6 +14,7 @@ mod history;
 mod inputs;
 mod queue;
 mod records;
+mod repetition;
 mod stack;
 mod terms;
 pub(crate) mod worker;
@@ -69,16 +70,20 @@ pub struct SpecificationOptions {
     pub finds_vacuity: bool,
     /// `true` if the assumptions and constants must print and write nothing, because another process of a distributed
     /// search does that, or because the search resumes from a checkpoint.
+    #[doc(hidden)]
     pub mutes_setup: bool,
     /// `true` to replace the queue of breadth-first search by a stack, as TLC's `StateDeque` does. The search then uses
     /// one thread, keeps its states in memory, and neither saves nor resumes a checkpoint.
+    #[doc(hidden)]
     pub uses_stack: bool,
     /// `true` to count the states that each action generates and discovers.
     #[doc(hidden)]
     pub counts_actions: bool,
     /// `true` if `TLCGet("action")` names the action in every search. As in TLC, it otherwise does so only on walks.
+    #[doc(hidden)]
     pub names_actions: bool,
     /// The system properties that `TLCGet("-Dname")` reads, by name.
+    #[doc(hidden)]
     pub system_properties: BTreeMap<String, String>,
 }
 
@@ -410,11 +415,16 @@ impl Specification {
 
     /// Checks the configuration's `POSTCONDITION` and `_POSSIBLE` after the search that `report` describes.
     /// After a violation, `CounterExample` has its trace, and `_POSSIBLE` is not checked.
+    /// As in TLC, nothing is checked after an evaluation error.
     ///
     /// # Errors
     ///
     /// Returns [`Failure::Invariant`] with the name of an entry that does not hold, or the error of its evaluation.
     pub fn check_postconditions(&self, report: &Report) -> Result<(), Failure> {
+        if matches!(report.verdict, Verdict::Violated(Some(Failure::Evaluation(..) | Failure::Step(_)), _)) {
+            return Ok(());
+        }
+
         let SpecificationContext { program, witness_counts, .. } = &*self.context;
         let counts = witness_counts.iter().map(|count| count.load(Ordering::Relaxed));
         let mut possibilities = program.checks().possibilities.iter().zip(counts);

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use mpcal_check::{Report, Specification, StateStatus, System, Verdict, Worker};
+use mpcal_check::{Component, Specification, StateStatus, System, Verdict, Worker};
 use mpcal_values::Value;
 use serde_json::{json, Map, Value as Json};
 
@@ -15,32 +15,43 @@ use super::flags::{DotStyle, TraceFormat};
 /// The number of colours in the Graphviz scheme `paired12`.
 const COLOUR_COUNT: usize = 12;
 
-/// Writes the state graph to `path` in the DOT language. The states are explored again, up to as many as `report`
-/// counts.
-pub(super) fn graph(system: &Specification, report: &Report, path: &Path, style: DotStyle) -> Result<(), String> {
-    let (worker, initial) = (system.worker().map_err(|e| e.0)?, system.initial().map_err(|e| e.0)?);
+/// The text with which every graph starts.
+pub(super) const GRAPH_HEADER: &str = "strict digraph DiskGraph";
+
+/// The part of the state graph that a search has reached.
+#[derive(Clone, Copy)]
+pub(super) struct Extent {
+    pub(super) state_count: u64,
+    /// The number of states whose successors are known.
+    pub(super) expanded_count: u64,
+}
+
+/// Explores the states within `extent` again, and writes their graph to `path` in the DOT language.
+pub(super) fn graph(system: &Specification, extent: Extent, path: &Path, style: DotStyle) -> Result<(), String> {
+    let worker = system.worker().map_err(|e| e.0)?;
+    let initial = system.without_effects(|| system.initial()).map_err(|e| e.0)?;
     let initial = initial.chunks(system.width().max(1)).map(<[u32]>::to_vec).collect();
     let write = || {
         crate::destinations::check(path)?;
         let mut out = BufWriter::new(File::create(path)?);
-        writeln!(out, "strict digraph DiskGraph {{\nnode [shape=box,style=rounded]")?;
+        writeln!(out, "{GRAPH_HEADER} {{\nnode [shape=box,style=rounded]")?;
         if style.is_colorized {
             writeln!(out, "edge [colorscheme=\"paired12\"]")?;
         }
         writeln!(out, "nodesep=0.35;\nsubgraph cluster_graph {{\ncolor=\"white\";")?;
-        write_nodes_and_edges(worker, initial, report.distinct, style, &mut out)?;
+        write_nodes_and_edges(worker, initial, extent, style, &mut out)?;
         writeln!(out, "}}\n}}")?;
         out.flush()
     };
-    write().map_err(|error| error.to_string())
+    system.without_effects(write).map_err(|error| error.to_string())
 }
 
-/// Explores up to `limit` states breadth-first, and writes them with the edges between them. States that a constraint
-/// excludes are left out.
+/// Explores the states within `extent` breadth-first, and writes them with the edges between them. States that a
+/// constraint excludes are left out.
 fn write_nodes_and_edges(
     mut worker: impl Worker,
     initial: Vec<Vec<u32>>,
-    limit: u64,
+    extent: Extent,
     style: DotStyle,
     out: &mut impl Write,
 ) -> io::Result<()> {
@@ -57,15 +68,19 @@ fn write_nodes_and_edges(
     };
     initial.into_iter().for_each(|state| _ = number(worker.key(&state), state, &mut queue));
     let (initial_count, mut is_written, mut written_count, mut edges) = (queue.len(), Vec::new(), 0, Vec::new());
-    while let Some(state) = queue.pop_front().filter(|_| written_count < limit) {
+    while let Some(state) = queue.pop_front().filter(|_| written_count < extent.state_count) {
         let (from, mut steps) = (is_written.len(), Vec::new());
-        let status = worker.steps(&state, &mut |action, next| steps.push((action, next.to_vec())));
-        is_written.push(status != Ok(StateStatus::Excluded));
+        let is_expanded = written_count < extent.expanded_count;
+        let status = is_expanded.then(|| worker.steps(&state, &mut |action, next| steps.push((action, next.to_vec()))));
+        is_written.push(status != Some(Ok(StateStatus::Excluded)));
         if !is_written[from] {
             continue;
         }
         written_count += 1;
-        let lines: Vec<_> = worker.variables(&state).iter().map(|variable| format!("/\\ {variable}")).collect();
+
+        let variables = worker.variables(&state);
+        Component::check_exportable(&variables).map_err(io::Error::other)?;
+        let lines: Vec<_> = variables.iter().map(|variable| format!("/\\ {variable}")).collect();
         let filled = if from < initial_count { ",style = filled" } else { "" };
         writeln!(out, "{from} [label=\"{}\"{filled}];", escaped(&lines.join("\n")))?;
         for (action, next) in steps {

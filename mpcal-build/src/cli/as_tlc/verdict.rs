@@ -2,9 +2,9 @@
 
 use mpcal_check::{Failure, Phase, Progress, Report, Specification, State, Verdict};
 use mpcal_compiler::{Span, SpecCompilation};
-use mpcal_eval::library::operators;
-use mpcal_eval::spec::{Builtin, NamedTerm, Spec, Term, TermKind};
+use mpcal_eval::spec::{Spec, Term, TermKind};
 
+use super::error_status;
 use super::flags::Flags;
 use super::messages::{extent, location, Code, Printer, Status};
 use crate::cli::limits;
@@ -141,21 +141,9 @@ impl<'o> Outcome<'o> {
 impl<'o> TracePrinter<'o> {
     /// Prints a safety violation or an evaluation error. `failure` is `None` for a deadlock.
     pub(super) fn print_violation(&self, failure: Option<&Failure>, states: &[State]) -> Status {
-        let invariants = self.spec().map_or(&[][..], |spec| &spec.invariants);
-        let properties = self.spec().map_or(&[][..], |spec| &spec.properties);
-        // TLC checks a property of the form `[]P` as an invariant.
-        let is_invariant = |name: &str| {
-            let is_always = |named: &NamedTerm| {
-                self.body(&named.term).is_some_and(|body| match &body.kind {
-                    TermKind::Builtin(Builtin::Always, operand) => {
-                        !matches!(operand[0].kind, TermKind::Builtin(Builtin::ActionOrStutter, _))
-                    }
-                    _ => false,
-                })
-            };
-            invariants.iter().any(|named| *named.name == *name)
-                || properties.iter().any(|named| *named.name == *name && is_always(named))
-        };
+        let Self { system, flags, .. } = *self;
+        let is_invariant = |name: &str| system.has_failed_as_invariant(name);
+
         let (code, text, status) = match (failure, states) {
             (None, _) => (Code::Deadlock, "Deadlock reached.".to_owned(), Status::Deadlock),
             (Some(Failure::Invariant(name)), [initial]) => {
@@ -174,20 +162,27 @@ impl<'o> TracePrinter<'o> {
                 (Code::ActionPropertyViolated, format!("Action property {name} is violated."), Status::Liveness)
             }
             (Some(failure @ Failure::Evaluation(name, _)), [initial])
-                if name.starts_with("the initial condition") || (is_invariant(name) && self.flags.walks.is_none()) =>
+                if name.starts_with("the initial condition")
+                    || is_invariant(name)
+                    || system.has_failed_as_constraint(name) =>
             {
                 let state = variables(initial, None);
                 let text = format!("{failure}{}\nWhile working on the initial state:\n{state}", self.link(failure));
                 self.out.error(Code::InitialStateFailed, &text);
-                return Status::SpecEvaluation;
+                return error_status::of_initial_state(flags);
             }
             (Some(failure @ Failure::Evaluation(name, cause)), _) if is_invariant(name) => {
                 let text = format!("Evaluating invariant {name} failed.\n{cause}{}", self.link(failure));
-                (Code::InvariantFailed, text, Status::InvariantEvaluation)
+                (Code::InvariantFailed, text, error_status::of_invariant(system, flags, failure))
             }
             (Some(failure @ (Failure::Evaluation(..) | Failure::Step(_))), _) => {
                 let (code, text) = self.describe_error(failure);
-                (code, text + &self.link(failure), self.error_status(failure))
+                let status = if code == Code::ActionPropertyFailed {
+                    error_status::of_cause(system, failure)
+                } else {
+                    error_status::of_step(system, flags, failure)
+                };
+                (code, text + &self.link(failure), status)
             }
         };
         self.out.error(code, &text);
@@ -210,30 +205,6 @@ impl<'o> TracePrinter<'o> {
                 (Code::AssertionFailed, format!("{lead}\n{argument}"))
             }
             (_, None) => (Code::General, message),
-        }
-    }
-
-    /// Returns the exit code for an evaluation error outside the invariants.
-    ///
-    /// TLC has no code of its own for an error in a temporal formula, or in an operator that it implements in Java.
-    fn error_status(&self, failure: &Failure) -> Status {
-        use Builtin::{Add, Divide, Interval, Modulo, Multiply, Negate, Power, Subtract};
-
-        let is_in_module = match self.system.failed_term(failure).map(|term| &term.kind) {
-            // An argument of another type never reaches these operators.
-            Some(TermKind::Builtin(Add | Subtract | Multiply | Divide | Modulo | Power | Negate | Interval, _)) => {
-                !failure.to_string().contains("expected an integer")
-            }
-            Some(TermKind::Builtin(builtin, _)) => operators().any(|own| own.builtin == *builtin && own.is_override),
-            _ => false,
-        };
-
-        if Specification::is_failed_assertion(failure) {
-            Status::Assertion
-        } else if is_in_module || matches!(failure, Failure::Evaluation(name, _) if &**name == "a temporal formula") {
-            Status::Error
-        } else {
-            Status::SpecEvaluation
         }
     }
 
