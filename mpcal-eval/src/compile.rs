@@ -27,6 +27,7 @@ mod probes;
 mod scope;
 mod solutions;
 mod steps;
+mod subactions;
 mod temporal;
 
 use std::sync::Arc;
@@ -41,6 +42,7 @@ pub use self::path::{Decision, Path, PathFinder};
 pub(crate) use self::scope::Scoped;
 use self::scope::{Scope, Scopes};
 pub(crate) use self::solutions::{Solution, COLLECT};
+use self::subactions::Subactions;
 pub use self::temporal::Temporal;
 pub(crate) use self::temporal::{Obligation, Predicate};
 use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
@@ -79,6 +81,7 @@ pub(crate) struct Compiler<'s> {
     pub(crate) starts_with_commands: bool,
     /// The predicates that evaluate the parts of fairness conditions that the next-state relation lacks.
     pub(crate) unexplored: Vec<usize>,
+    subactions: Subactions<'s>,
     term_count: usize,
     /// The variables that an enclosing term has already found to be unchanged.
     unchanged: Vec<usize>,
@@ -86,7 +89,7 @@ pub(crate) struct Compiler<'s> {
     enumerated: HashSet<usize>,
     /// The bindings of the local names that the terms so far apply as functions.
     applied: HashSet<usize>,
-    /// `true` while the action of a fairness condition is compiled.
+    /// `true` while the action of a fairness condition is compiled, if it is a choice between subactions.
     is_in_fairness: bool,
     /// The number of calls that have been compiled as named actions.
     named_count: usize,
@@ -129,6 +132,7 @@ impl<'s> Compiler<'s> {
             has_commands: false,
             starts_with_commands: false,
             unexplored: Vec::new(),
+            subactions: Subactions::default(),
             term_count: 0,
             unchanged: Vec::new(),
             enumerated: HashSet::default(),

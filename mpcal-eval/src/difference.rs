@@ -1,4 +1,5 @@
-//! The known differences between the generated Rust and TLC, which evaluation in [`Dialect::Rust`] detects.
+//! The known differences between the generated Rust and TLC, which evaluation in [`Dialect::Rust`] detects. A few also
+//! apply to plain TLA+, and are detected in either dialect.
 //!
 //! [`Dialect::Rust`]: crate::spec::Dialect::Rust
 
@@ -32,6 +33,12 @@ pub enum Difference {
     SkippedElement,
     /// A property quantifies over an empty set.
     EmptyQuantifier,
+    /// The constants make the liveness part of the properties true.
+    Tautology,
+    /// A sequence is updated at a key that is not an integer.
+    SequenceKey,
+    /// An error is in a set or function that TLC may never build.
+    UnbuiltValue,
 }
 
 impl Difference {
@@ -50,6 +57,9 @@ impl Difference {
         (Self::JavaOverride, "java-override"),
         (Self::SkippedElement, "skipped-element"),
         (Self::EmptyQuantifier, "empty-quantifier"),
+        (Self::Tautology, "tautology"),
+        (Self::SequenceKey, "sequence-key"),
+        (Self::UnbuiltValue, "unbuilt-value"),
     ];
 
     /// Returns the texts of a warning: the message, its reason and the advice.
@@ -115,6 +125,21 @@ impl Difference {
                 "TLC may refuse this property as a tautology",
                 "it quantifies over an empty set, so there is nothing to check",
                 "choose constants for which the set has an element, or remove the property from the configuration",
+            ),
+            Self::Tautology => (
+                "TLC may refuse this property as a tautology",
+                "the constants alone make this formula true, so no liveness property is left to check",
+                "choose other constants, or remove this formula from the property",
+            ),
+            Self::SequenceKey => (
+                "TLC may refuse to update a sequence at a key that is not an integer",
+                "the search left the sequence unchanged",
+                "add the key with `@@`, or test `x \\in DOMAIN f` first",
+            ),
+            Self::UnbuiltValue => (
+                "TLC may not report the error in this expression",
+                "the search built a whole set or function, of which TLC evaluates only the parts that it uses",
+                "give the set or function a value at every element",
             ),
             Self::JavaOverride => (
                 "TLC may replace this operator by a Java implementation that gives a different result",

@@ -9,6 +9,7 @@ mod filters;
 mod functions;
 mod huge;
 mod layout;
+mod laziness;
 mod membership;
 mod memo;
 mod region;
@@ -24,6 +25,7 @@ use foldhash::{HashMap, HashSet};
 
 pub(crate) use self::code::{Closure, Code, Frame, LazyCell, Operator, Pattern};
 pub(crate) use self::layout::{Layout, Shape};
+pub(crate) use self::laziness::Laziness;
 pub(crate) use self::memo::{MemoTables, Site};
 use self::region::Region;
 use self::run::Run;
@@ -46,6 +48,7 @@ pub struct Error {
     pub message: String,
     /// The innermost term whose evaluation failed, if it is known.
     pub location: Option<Location>,
+    laziness: Laziness,
 }
 
 /// The class of an [`Error`].
@@ -65,7 +68,7 @@ pub enum ErrorKind {
 impl Error {
     /// Creates an error of the kind [`ErrorKind::Evaluation`].
     pub fn new(message: impl Into<String>, location: Option<Location>) -> Self {
-        Self { kind: ErrorKind::Evaluation, message: message.into(), location }
+        Self { kind: ErrorKind::Evaluation, message: message.into(), location, laziness: Laziness::Never }
     }
 }
 
@@ -208,7 +211,7 @@ impl Machine {
         }
         work(self).map_err(|failed| {
             self.stack.clear();
-            self.take_error(failed)
+            self.final_error(failed)
         })
     }
 

@@ -67,6 +67,9 @@ pub struct Checks {
     /// The predicates of those conjuncts that must be evaluated in each state, because TLC reports their errors.
     #[doc(hidden)]
     pub fairness_guards: Vec<usize>,
+    /// The actions of those conjuncts that must be evaluated on each step, for the same reason.
+    #[doc(hidden)]
+    pub fairness_actions: Vec<usize>,
     /// The liveness properties, each with its name.
     pub liveness: Vec<(Arc<str>, Temporal)>,
 }
@@ -144,14 +147,20 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
         possibilities: list(&spec.possibilities),
         ..Checks::default()
     };
+
+    let mut trivial = None;
     for NamedTerm { name, term } in &spec.properties {
         compiler.watch_property(Scoped::closed(term));
         for obligation in compiler.obligations(Scoped::closed(term))? {
             let (list, t) = match obligation {
-                Obligation::Initially(t) => (&mut checks.initial, t),
+                Obligation::Initially(t) => {
+                    trivial = trivial.or(compiler.vanished_part(Scoped::closed(term), t));
+                    (&mut checks.initial, t)
+                }
                 Obligation::Invariant(t) => (&mut checks.invariants, t),
                 Obligation::Steps { whole, .. } => (&mut checks.steps, whole),
                 Obligation::Temporal(t) => {
+                    trivial = trivial.or(Some(t.location()));
                     checks.liveness.push((name.clone(), compiler.temporal(t, 0)?));
                     continue;
                 }
@@ -159,11 +168,16 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
             list.push(Check { name: name.clone(), predicate: compiler.predicate(t) });
         }
     }
+    if let Some(location) = trivial.filter(|_| checks.liveness.iter().all(|(_, own)| own.is_trivially(true))) {
+        compiler.machine.attribute(Difference::Tautology, location);
+    }
+
     if !checks.liveness.is_empty() {
         // The liveness check evaluates the predicates of the properties in every state.
         compiler.unexplored.clear();
         checks.fairness = fairness.into_iter().map(|t| compiler.temporal(t, 0)).collect::<Result<_, _>>()?;
-        checks.fairness_guards = std::mem::take(&mut compiler.unexplored);
+        (checks.fairness_actions, checks.fairness_guards) =
+            compiler.unexplored.iter().partition(|at| compiler.predicates[**at].is_step);
     }
     Ok(checks)
 }
@@ -340,8 +354,8 @@ impl Program {
         self.prototype.run.registers.lock().insert(Value::Str(name.into()), value);
     }
 
-    /// Returns the terms for which TLC may have had another result so far, in source order. There are none unless the
-    /// specification has [`Dialect::Rust`].
+    /// Returns the terms for which TLC may have had another result so far, in source order. Most kinds need
+    /// [`Dialect::Rust`].
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
         self.prototype.run.differences.lock().iter().copied().collect()

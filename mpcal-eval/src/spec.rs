@@ -86,7 +86,7 @@ pub struct NamedTerm {
     pub term: Term,
 }
 
-/// A range of source text. The evaluator only hands it back in errors and never interprets it.
+/// A range of source text. The evaluator hands it back in errors, and never reads the text.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Location {
     /// The offset of the first byte.
@@ -246,7 +246,8 @@ pub enum Builtin {
     Set,
     /// `<<a, b, …>>`.
     Tuple,
-    /// `f[a]`. The form `f[a, b]` has a tuple as its argument, and `r.name` has a string.
+    /// `f[a]`. The form `f[a, b]` has a tuple as its argument, and `r.name` has a string with the location of the
+    /// whole term.
     Apply,
     /// `DOMAIN f`.
     Domain,

@@ -5,11 +5,17 @@ use std::fs;
 
 use crate::project::Project;
 
-/// Returns a project whose specification counts `x` from 1 to 3. `units` may define any of `Inv`, `Guard`, `Fair` and
-/// `Prop`.
+/// Returns a project whose specification counts `x` from 1 to 3. `units` may define any of `Inv`, `Guard`, `Fair`,
+/// `Prop` and a further action `Other`.
 fn counter(units: &str) -> Project {
     let property = if units.contains("Fair ==") { "<>(x = 3)" } else { "[](x > 0)" };
-    let defaults = [("Inv ==", "x > 0"), ("Guard ==", "x > 0"), ("Fair ==", "x > 0"), ("Prop ==", property)];
+    let defaults = [
+        ("Inv ==", "x > 0"),
+        ("Guard ==", "x > 0"),
+        ("Fair ==", "x > 0"),
+        ("Prop ==", property),
+        ("Other ==", "FALSE"),
+    ];
     let missing = defaults.iter().filter(|(head, _)| !units.contains(head));
     let definitions: String = missing.flat_map(|(head, body)| [head, " ", body, "\n"]).collect();
 
@@ -19,7 +25,7 @@ VARIABLES x, r, s
 {units}
 {definitions}
 Step == x < 3 /\ x' = x + 1 /\ UNCHANGED <<r, s>>
-Spec == x = 1 /\ r = [a |-> {{1, 2, 3}}] /\ s = <<{{1}}>> /\ [][Guard /\ Step]_<<x, r, s>> /\ WF_x(Step) /\ Fair"
+Spec == x = 1 /\ r = [a |-> {{1, 2, 3}}] /\ s = <<{{1}}>> /\ [][(Guard /\ Step) \/ Other]_<<x, r, s>> /\ WF_x(Step) /\ Fair"
     );
     project("TLC", &body, "SPECIFICATION Spec INVARIANT Inv PROPERTY Prop CONSTANT Nil = Nil")
 }
@@ -29,7 +35,8 @@ fn project(modules: &str, body: &str, configuration: &str) -> Project {
     Project::new(&[("M.tla", &module), ("M.cfg", &format!("{configuration} CHECK_DEADLOCK FALSE"))])
 }
 
-/// Runs `as-tlc`, and describes the result in the notation of `cases.txt`.
+/// Runs `as-tlc`, and describes the result in the notation of `cases.txt`. After a warning, that is the outcome which
+/// the warning predicts for TLC.
 fn outcome(project: &Project) -> String {
     let (code, output) = project.run("as-tlc -workers 1 M");
     let verdict = match code {
@@ -41,6 +48,11 @@ fn outcome(project: &Project) -> String {
         _ => return output,
     };
 
+    match verdict {
+        "success" if output.contains("TLC may refuse") => return "error, warned".to_owned(),
+        "error" if output.contains("TLC may not report") => return "success, warned".to_owned(),
+        _ => {}
+    }
     match output.lines().filter(|line| line.starts_with("\"out\"")).count() {
         0 => verdict.to_owned(),
         count => format!("{verdict}, {count} printed"),

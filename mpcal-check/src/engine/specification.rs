@@ -477,8 +477,7 @@ impl Specification {
         checks.fairness.is_empty() && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
     }
 
-    /// Returns a warning for each term that was evaluated as in the generated Rust where TLC may have another result.
-    /// Only a module with an algorithm follows the generated Rust.
+    /// Returns a warning for each term for which TLC may have another result.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
         self.context.program.differences().into_iter().map(mpcal_compiler::eval::difference_warning).collect()

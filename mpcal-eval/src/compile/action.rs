@@ -179,6 +179,7 @@ impl<'s> Compiler<'s> {
         let location = parts.first().map(|part| part.term.location).unwrap_or_default();
         if goal == Goal::Successors {
             self.action_name = name.clone();
+            self.subactions.relation = parts.first().copied();
             self.labels.push(Label { name: name.clone(), location, is_innermost: true });
         }
         let compile = |own: &mut Self| parts.iter().map(|part| own.alternative(*part, Mode::new(goal))).collect();

@@ -35,7 +35,7 @@ impl CompiledUpdate {
     #[inline(always)]
     pub(super) fn new_value(&self, m: &mut Machine, old: ValueId) -> Eval {
         m.locals[self.old as usize] = old;
-        self.value.forced(m)
+        self.value.part(m)
     }
 }
 

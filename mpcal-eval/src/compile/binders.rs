@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
+use mpcal_values::Value;
+
 use super::action::{Action, Mode};
 use super::analysis::Level;
 use super::bounds::Bounds;
 use super::scope::Scope;
 use super::{builtins, Compiler, Scoped};
 use crate::difference::Difference;
-use crate::machine::{Closure, Code, Eval, Machine, Pattern, Site, Size};
+use crate::machine::{Closure, Code, Eval, Laziness, Machine, Pattern, Site, Size};
 use crate::spec::{Binder, Builtin, ChoiceOrder, LocalId, Term, TermKind};
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -62,7 +64,7 @@ impl<'s> Compiler<'s> {
                 Code::at(location, move |m| {
                     let start = m.stack.len();
                     bounds.any_reclaiming(m, |m| {
-                        let element = body.forced(m)?;
+                        let element = body.part(m)?;
                         m.stack.push(element);
                         m.check_size((m.stack.len() - start) as u64 / 16).map(|()| false)
                     })?;
@@ -180,7 +182,9 @@ impl<'s> Compiler<'s> {
             } else if !is_tested && (!m.defers_elements(set) || summary.is_impure && m.size(set) != Size::Infinite) {
                 match m.catch(|m| build(m, set))? {
                     Ok(filtered) => return Ok(filtered),
-                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise(error)),
+                    Err(error) if summary.is_impure || m.is_strict => {
+                        return Err(m.raise_lazy(error, Laziness::IfUnused))
+                    }
                     Err(_) => {}
                 }
             }
@@ -196,11 +200,12 @@ impl<'s> Compiler<'s> {
         let (domain, summary) = (self.domain(t, binders), self.summary(t));
         let is_eager = !is_lazy && !binders.iter().any(|binder| self.is_symbolic_in_tlc(t.with(&binder.set)));
         let (closure, index) = self.closure(t, binders, body, is_eager);
+        let laziness = if is_eager { Laziness::IfApplied } else { Laziness::IfUnused };
         let tabulate = move |m: &mut Machine, domain| {
             let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
             m.any_reclaiming(domain, |m, key| {
                 closure.pattern.bind(m, key)?;
-                let value = closure.body.forced(m)?;
+                let value = closure.body.part(m)?;
                 m.stack.push(value);
                 Ok(false)
             })?;
@@ -211,7 +216,7 @@ impl<'s> Compiler<'s> {
             if !is_lazy && (domain.is_set() || !m.defers_elements(domain)) {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
-                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise(error)),
+                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise_lazy(error, laziness)),
                     Err(_) => {}
                 }
             }
@@ -220,9 +225,37 @@ impl<'s> Compiler<'s> {
         })
     }
 
+    /// Compiles the term `t`, which is `function[key]` or `function.key`.
+    pub(super) fn application(&mut self, t: Scoped<'s>, function: Scoped<'s>, key: Scoped<'s>) -> Code {
+        let location = t.term.location;
+        let is_recursive = self.callee(function).is_some_and(|(callee, _)| callee.is_recursive);
+
+        // TLC builds a whole function before it selects a field. That would not end inside a recursive one.
+        if let Some(name) = field_name(t.term, key.term).filter(|_| !is_recursive) {
+            let name = self.machine.store.intern_value(name);
+            let record = self.value(function);
+            return Code::at(location, move |m| {
+                let record = record.run(m)?;
+                let record = if record.kind() == Kind::Symbolic { m.force(record)? } else { record };
+                m.apply(record, name)
+            });
+        }
+        if let Some(code) = self.apply_definition(function, key) {
+            return code;
+        }
+
+        let function = self.applied_function(function);
+        let key = self.value(key);
+        Code::at(location, move |m| {
+            let function = function.run(m).map_err(|failed| m.mark_applied(failed))?;
+            let key = key.forced(m)?;
+            m.apply(function, key)
+        })
+    }
+
     /// Compiles the first operand of `function[key]`. As in TLC, a constructor that is written there or that has effects
     /// is evaluated only at that key.
-    pub(super) fn applied_function(&mut self, function: Scoped<'s>) -> Code {
+    fn applied_function(&mut self, function: Scoped<'s>) -> Code {
         self.applied.extend(self.passed_binding(function));
 
         let summary = self.summary(function);
@@ -317,6 +350,12 @@ impl<'s> Compiler<'s> {
             body.run(m, next)
         })
     }
+}
+
+/// Returns the name if the `application` with this `key` is written `r.name`.
+fn field_name<'t>(application: &Term, key: &'t Term) -> Option<&'t Value> {
+    let TermKind::Literal(name @ Value::Str(_)) = &key.kind else { return None };
+    (key.location == application.location).then_some(name)
 }
 
 /// Binds the names of a function's `pattern` to the argument `key`, which must be in `domain`.

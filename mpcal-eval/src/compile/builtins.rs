@@ -13,7 +13,7 @@ use crate::value::{Kind, Symbolic, ValueId};
 pub(super) fn push_forced(m: &mut Machine, codes: &[Code]) -> Eval<usize> {
     let start = m.stack.len();
     for code in codes {
-        let value = code.forced(m)?;
+        let value = code.part(m)?;
         m.stack.push(value);
     }
     Ok(start)
@@ -151,12 +151,12 @@ impl<'s> Compiler<'s> {
                 let elements = self.values(operands, t.scope);
                 Code::at(location, move |m| push_forced(m, &elements).map(|start| m.finish_sequence(start)))
             }
-            Builtin::Apply => self.apply_definition(operand(0), operand(1)).unwrap_or_else(|| {
-                let operands = [self.applied_function(operand(0)), self.value(operand(1))];
-                binary(location, operands, |m, function, key| m.force(key).and_then(|key| m.apply(function, key)))
-            }),
+            Builtin::Apply => self.application(t, operand(0), operand(1)),
             Builtin::Domain => self.domain_of(t, operand(0)),
-            Builtin::Union => binary(location, self.pair(t, operands), Machine::union),
+            Builtin::Union => {
+                let codes = self.pair(t, operands);
+                self.union(t, operands, codes)
+            }
             Builtin::Intersection => binary(location, self.pair(t, operands), Machine::intersection),
             Builtin::Difference => binary(location, self.pair(t, operands), Machine::difference),
             Builtin::BigUnion => {

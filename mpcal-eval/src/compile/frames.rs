@@ -6,7 +6,7 @@
 //! That would hide an error in the loop, so it is done only for the parts of the next-state relation, which the search
 //! evaluates in every state anyway.
 
-use super::analysis::{address, Level};
+use super::analysis::Level;
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Machine, NOW};
 use crate::spec::{Builtin, TermKind};
@@ -19,9 +19,8 @@ impl<'s> Compiler<'s> {
     /// Returns the code that `compile` makes for `t`, preceded by the frame condition if `t` is an action `\E x : A`.
     pub(super) fn with_frame_condition(&mut self, t: Scoped<'s>, compile: impl FnOnce(&mut Self) -> Code) -> Code {
         let summary = self.summary(t);
-        let is_explored = self.is_in_fairness && self.enumerated.contains(&address(t.term));
         let is_choice = matches!(t.term.kind, TermKind::Exists(..));
-        if !is_explored || !is_choice || summary.level != Level::Action || summary.is_impure {
+        if !self.is_in_fairness || !is_choice || summary.level != Level::Action || summary.is_impure {
             return compile(self);
         }
         let mut kept = self.in_new_epoch(false, |own| own.kept_variables(t, &mut { MAX_INSPECTED }));
@@ -37,43 +36,6 @@ impl<'s> Compiler<'s> {
             m.state.side == NOW && kept.iter().any(|at| m.state.is_assigned(*at) && m.state.has_changed(*at))
         };
         Code::new(move |m| if has_changed(m) { Ok(ValueId::FALSE) } else { code.run(m) })
-    }
-
-    /// Returns the predicate that a search must evaluate in each state to meet the errors in the action of a fairness
-    /// condition, if the next-state relation does not meet them. `enabled` is the predicate for its `ENABLED`.
-    pub(super) fn unexplored_part(&mut self, action: Scoped<'s>, enabled: usize) -> Option<usize> {
-        let is_explored = |own: &mut Self, t| own.in_new_epoch(false, |own| own.is_explored(t, &mut { MAX_INSPECTED }));
-        if self.summary(action).is_impure || is_explored(self, action) {
-            return None;
-        }
-
-        // PlusCal exempts a label from fairness by a guard in front of the process's action.
-        if let TermKind::Builtin(Builtin::And, parts) = &action.term.kind {
-            if let [guard, rest] = &parts[..] {
-                if self.level(action.with(guard)) < Level::Action && is_explored(self, action.with(rest)) {
-                    return Some(self.predicate(action.with(guard)));
-                }
-            }
-        }
-        Some(enabled)
-    }
-
-    /// Returns `true` if `t` is a choice between parts of the next-state relation.
-    fn is_explored(&mut self, t: Scoped<'s>, budget: &mut u32) -> bool {
-        let Some(left) = budget.checked_sub(1) else { return false };
-        *budget = left;
-
-        let (t, _) = self.with_cells(|own| own.head(t));
-        match &t.term.kind {
-            _ if self.enumerated.contains(&address(t.term)) => true,
-            TermKind::Builtin(Builtin::Or, parts) => parts.iter().all(|part| self.is_explored(t.with(part), budget)),
-            TermKind::Exists(binders, body) => {
-                let mut scope = t.scope;
-                binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
-                self.is_explored(Scoped { term: body, scope }, budget)
-            }
-            _ => false,
-        }
     }
 
     /// Returns variables that are unchanged in every step that satisfies `t`.

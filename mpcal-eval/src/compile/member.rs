@@ -8,7 +8,7 @@ use super::builtins::{binary, push_forced};
 use super::scope::{emptying, MAX_UNFOLDED_CELLS};
 use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine};
-use crate::spec::{Builtin, Dialect, TermKind};
+use crate::spec::{Builtin, Dialect, Term, TermKind};
 use crate::value::{Kind, ValueId};
 
 /// The largest set literal that is searched without building it.
@@ -19,8 +19,8 @@ const MAX_INSPECTED: u32 = 200;
 
 /// The compiled operands of a union.
 enum Operands {
-    /// `a \cup b \cup …`.
-    List(Vec<Code>),
+    /// `a \cup b \cup …`, each with `true` if TLC certainly lists it.
+    List(Vec<(Code, bool)>),
     /// `UNION {e : x \in S}`.
     Family(Bounds, Code),
 }
@@ -35,7 +35,12 @@ impl Operands {
             m.resolve(set).map(|set| m.stack.push(set))
         };
         match self {
-            Self::List(codes) => codes.iter().try_for_each(|code| push(m, code))?,
+            Self::List(codes) => {
+                codes.iter().try_for_each(|(code, _)| push(m, code))?;
+                for (at, _) in codes.iter().enumerate().filter(|(_, (_, is_listed))| *is_listed) {
+                    m.promote_listed(start, start + at)?;
+                }
+            }
             Self::Family(bounds, code) => _ = bounds.any(m, |m| push(m, code).map(|()| false))?,
         }
 
@@ -104,7 +109,8 @@ impl<'s> Compiler<'s> {
         let (operands, cells) = self.with_cells(|own| {
             let budget = &mut { MAX_UNFOLDED_CELLS };
             let head = own.head_of_set(set, budget)?;
-            own.union_operands(head, budget).or_else(|| Some(Operands::List(vec![own.unbuilt_set(head, budget)?])))
+            own.union_operands(head, budget)
+                .or_else(|| Some(Operands::List(vec![(own.unbuilt_set(head, budget)?, false)])))
         });
         let Some(operands) = operands else {
             let sets = [subset, self.value(set)];
@@ -147,13 +153,13 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the operands of a chain `a \cup b \cup …`.
-    fn chained_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Vec<Code> {
+    fn chained_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Vec<(Code, bool)> {
         match &set.term.kind {
             TermKind::Builtin(Builtin::Union, sets) => {
                 sets.iter().flat_map(|operand| self.chained_operands(set.with(operand), budget)).collect()
             }
-            _ if self.machine.is_strict => vec![self.value(set)],
-            _ => vec![self.tested_set(set, budget)],
+            _ if self.machine.is_strict => vec![(self.value(set), self.has_listed_form(set))],
+            _ => vec![(self.tested_set(set, budget), self.has_listed_form(set))],
         }
     }
 
@@ -175,7 +181,10 @@ impl<'s> Compiler<'s> {
             }
             // The generated Rust builds every operand of a set operator.
             _ if self.machine.is_strict => return None,
-            TermKind::Builtin(Builtin::Union, operands) => (Machine::union, operands),
+            TermKind::Builtin(Builtin::Union, operands) => {
+                let codes = [0, 1].map(|at| self.tested_set(set.with(&operands[at]), budget));
+                return Some(self.union(set, operands, codes));
+            }
             TermKind::Builtin(Builtin::Intersection, operands) => (Machine::intersection, operands),
             TermKind::Builtin(Builtin::Difference, operands) => (Machine::difference, operands),
             _ => return None,
@@ -183,6 +192,21 @@ impl<'s> Compiler<'s> {
 
         let operands = [0, 1].map(|at| self.tested_set(set.with(&operands[at]), budget));
         Some(binary(set.term.location, operands, operation))
+    }
+
+    /// Compiles the union `t` of `operands`, whose values `codes` compute.
+    pub(super) fn union(&mut self, t: Scoped<'s>, operands: &'s [Term], codes: [Code; 2]) -> Code {
+        let location = t.term.location;
+        match [0, 1].map(|at| self.has_listed_form(t.with(&operands[at]))) {
+            [false, false] => binary(location, codes, Machine::union),
+            listed => binary(location, codes, move |m, one, other| m.union_with_listed(one, other, listed)),
+        }
+    }
+
+    /// Returns `true` if the syntax of `set` shows that TLC lists its elements.
+    fn has_listed_form(&mut self, set: Scoped<'s>) -> bool {
+        let (head, _) = self.in_new_epoch(false, |own| own.with_cells(|own| own.head(set)));
+        matches!(head.term.kind, TermKind::Builtin(Builtin::Set, _) | TermKind::Map(..))
     }
 
     /// Returns `true` if the syntax of `set` shows that TLC keeps it symbolic, however small it is. TLC evaluates a filter

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::analysis::{address, Level, Summary};
 use super::{share, Compiler};
 use crate::machine::{Code, ReadSet};
-use crate::spec::{Definition, DefinitionId, LocalId, Term, TermKind};
+use crate::spec::{Definition, DefinitionId, LocalId, Location, Term, TermKind};
 use crate::value::ValueId;
 
 /// The names that are visible at a term: one more than the index of the innermost entry, or 0 for none.
@@ -28,6 +28,10 @@ impl<'s> Scoped<'s> {
     /// Returns a term that has no free names.
     pub(crate) fn closed(term: &'s Term) -> Self {
         Self { term, scope: Scope::default() }
+    }
+
+    pub(crate) fn location(self) -> Location {
+        self.term.location
     }
 
     pub(super) fn with(self, term: &'s Term) -> Self {

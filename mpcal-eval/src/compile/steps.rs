@@ -132,7 +132,7 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `<<action>>_subscript` for a fairness condition or a liveness property, in which TLC tests the subscript first.
     pub(super) fn fair_step(&mut self, action: Scoped<'s>, subscript: Scoped<'s>) -> Code {
-        self.is_in_fairness = true;
+        self.is_in_fairness = self.is_explored(action) || self.guard_of_explored(action).is_some();
         let code = self.value(action);
         self.is_in_fairness = false;
 

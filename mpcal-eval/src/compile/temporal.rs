@@ -155,7 +155,12 @@ impl<'s> Compiler<'s> {
     }
 
     /// Returns `body` in one scope for each combination of the elements of the binders' sets, which must be constant.
-    fn expand(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Result<Vec<Scoped<'s>>, Error> {
+    pub(super) fn expand(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+    ) -> Result<Vec<Scoped<'s>>, Error> {
         let mut scopes: Vec<Scope> = vec![t.scope];
         for binder in binders {
             if self.level(t.with(&binder.set)) > Level::Constant && !self.summary(t.with(&binder.set)).is_impure {
@@ -214,6 +219,11 @@ impl<'s> Compiler<'s> {
         if let Some(location) = self.machine.is_watching.then(|| self.empty_quantifier(t)).flatten() {
             self.machine.attribute(Difference::EmptyQuantifier, location);
         }
+    }
+
+    /// Returns the location of `part`, a conjunct of `property`, if a constant condition has reduced it to `TRUE`.
+    pub(crate) fn vanished_part(&mut self, property: Scoped<'s>, part: Scoped<'s>) -> Option<Location> {
+        (self.level(property) == Level::Temporal && self.constant_truth(part) == Some(true)).then(|| part.location())
     }
 
     /// Splits a specification or a property into its conjuncts.
@@ -299,6 +309,13 @@ impl<'s> Compiler<'s> {
             return Ok(Temporal::constant(holds));
         }
         let mut parts = all(self, operands.iter().map(|operand| t.with(operand)).collect())?.into_iter();
+        if let (Builtin::Always | Builtin::Eventually | Builtin::LeadsTo, [Temporal::Predicate(first), ..]) =
+            (builtin, parts.as_slice())
+        {
+            let is_pure = !self.summary(t).is_impure;
+            self.unexplored.extend(is_pure.then_some(*first));
+        }
+
         let mut next = || parts.next().expect("an operator has all of its operands");
         Ok(match builtin {
             Builtin::And => Temporal::All(parts.collect()),
@@ -339,12 +356,16 @@ impl<'s> Compiler<'s> {
         let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
         let enabled = self.add_predicate(t, enabled, false);
-        let unexplored = self.unexplored_part(action, enabled);
-        self.unexplored.extend(unexplored);
-
-        let disabled = Temporal::Predicate(enabled).negated();
         let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript));
-        let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
+        let taken = self.add_predicate(t, taken, true);
+
+        if self.subactions.relation.is_some() && !self.summary(action).is_impure && !self.is_explored(action) {
+            let guard = self.guard_of_explored(action).map(|guard| self.predicate(guard));
+            self.unexplored.extend(guard.map_or_else(|| vec![enabled, taken], |guard| vec![guard]));
+        }
+
+        let taken = Temporal::Predicate(taken);
+        let disabled = Temporal::Predicate(enabled).negated();
         let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };
         Temporal::any([disabled, taken.eventually().always()])
     }

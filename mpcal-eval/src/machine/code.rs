@@ -57,6 +57,16 @@ impl Code {
         m.force(value)
     }
 
+    /// Evaluates and forces a part of a collection.
+    #[inline(always)]
+    pub(crate) fn part(&self, m: &mut Machine) -> Eval {
+        let value = self.run(m)?;
+        if value.is_lazy() {
+            return m.force_part(value);
+        }
+        Ok(value)
+    }
+
     #[inline(always)]
     pub(crate) fn truth(&self, m: &mut Machine) -> Eval<bool> {
         let value = self.run(m)?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{Closure, Code, Eval, Failed, Frame, Machine, Pattern, NOW};
 use crate::difference::Difference;
-use crate::value::{Symbolic, ValueId};
+use crate::value::{Kind, Symbolic, ValueId};
 
 /// The index of the closure that [`Machine::add_update_closure`] adds.
 const UPDATE_CLOSURE: usize = 0;
@@ -84,21 +84,24 @@ impl Machine {
     /// Fails if `function` is symbolic and has no value at some key, although TLC would have built it in full.
     #[cold]
     pub(crate) fn check_function(&mut self, function: ValueId) -> Eval<()> {
+        let Some(base) = self.eager_base(function) else { return Ok(()) };
+        self.force_part(base).map(drop)
+    }
+
+    /// Returns the symbolic function that `function` is or updates, if TLC would have built it in full.
+    pub(super) fn eager_base(&self, function: ValueId) -> Option<ValueId> {
         if self.store.form(function) != Some(Symbolic::Function) {
-            return Ok(());
+            return None;
         }
         let closure = self.store.item(function, 1).as_small().unwrap_or_default() as usize;
         if closure == UPDATE_CLOSURE {
-            return self.check_function(self.store.item(function, 3));
+            return self.eager_base(self.store.item(function, 3));
         }
 
         let domain = [self.store.item(function, 0)];
         let has_several_binders = self.store.form(domain[0]) == Some(Symbolic::Product);
         let sets = if has_several_binders { &self.store.items(domain[0])[1..] } else { &domain };
-        if self.closures[closure].is_eager && sets.iter().all(|set| self.is_listed_in_tlc(*set)) {
-            self.force(function)?;
-        }
-        Ok(())
+        (self.closures[closure].is_eager && sets.iter().all(|set| self.is_listed_in_tlc(*set))).then_some(function)
     }
 
     /// Evaluates `DOMAIN function`. The function and the result may be lazy.
@@ -153,6 +156,9 @@ impl Machine {
 
         if self.is_strict {
             self.notice(Difference::OutsideDomain);
+        } else if self.store.is_sequence(function) && key.kind() != Kind::Integer {
+            // TLC's result depends on how the function was written, so this is reported in either dialect.
+            self.noticed = Some(Difference::SequenceKey);
         }
         Ok(function)
     }

@@ -172,6 +172,28 @@ impl Machine {
         Ok(false)
     }
 
+    /// Moves the operand at the index `at` of the stack to the front of its union, which begins at `start`, if TLC searches
+    /// it first. TLC must list that operand. Fails if TLC merges its collections with listed scalars.
+    #[inline]
+    pub(crate) fn promote_listed(&mut self, start: usize, at: usize) -> Eval<()> {
+        let set = self.stack[at];
+        let last = set.is_set().then(|| self.store.items(set).last().copied()).flatten();
+        let Some(collection) = last.filter(|last| last.is_collection()) else { return Ok(()) };
+
+        let partners = if at == start { &self.stack[at + 1..at + 2] } else { &self.stack[start..at] };
+        if partners.iter().all(|partner| self.last_scalar(*partner).is_some()) {
+            let mut scalars = partners.iter().filter_map(|partner| self.last_scalar(*partner));
+            match scalars.find(|scalar| scalar.kind() != Kind::Model) {
+                Some(scalar) if self.store.dialect == Dialect::Tlc => return Err(self.incomparable(scalar, collection)),
+                Some(_) => self.notice(Difference::Incomparable),
+                None => {}
+            }
+        } else if !partners.iter().all(|partner| partner.is_set()) {
+            self.stack[start..=at].rotate_right(1);
+        }
+        Ok(())
+    }
+
     /// Returns the greatest element of `set` if that is an interval or an explicit set of scalars.
     #[inline]
     fn last_scalar(&self, set: ValueId) -> Option<ValueId> {

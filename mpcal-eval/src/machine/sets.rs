@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use super::{Eval, Machine, Size};
+use super::{Eval, Laziness, Machine, Size};
 use crate::spec::Dialect;
 use crate::value::{Kind, Symbolic, ValueId};
 
@@ -116,7 +116,7 @@ impl Machine {
     #[inline]
     pub(crate) fn as_unchecked_set(&mut self, value: ValueId) -> Eval {
         if value.is_set() || value.kind() == Kind::Symbolic || self.is_strict {
-            return self.as_set(value);
+            return self.as_set(value).map_err(|failed| self.mark_lazy(failed, Laziness::IfUnused));
         }
 
         let value = self.resolve(value)?;
@@ -158,7 +158,7 @@ impl Machine {
         if self.size(set).is_at_most(limit) {
             // TLC does not build the operand, so a filter in it fails only if the result is used in a way that needs it.
             return match self.catch(|m| m.explicit_set(set))? {
-                Err(error) if self.is_strict => Err(self.raise(error)),
+                Err(error) if self.is_strict => Err(self.raise_lazy(error, Laziness::IfUnused)),
                 built => Ok(built.unwrap_or(set)),
             };
         }
@@ -176,6 +176,25 @@ impl Machine {
         } else {
             Ok(self.store.symbolic(Symbolic::Union, &[one, other]))
         }
+    }
+
+    /// Evaluates `one \cup other`. `is_listed` is `true` for each operand that TLC certainly lists.
+    #[inline(always)]
+    pub(crate) fn union_with_listed(&mut self, one: ValueId, other: ValueId, is_listed: [bool; 2]) -> Eval {
+        let union = self.union(one, other)?;
+        if union.is_set() {
+            return Ok(union);
+        }
+
+        let start = self.stack.len();
+        self.stack.extend([one, other]);
+        for at in (0..2).filter(|at| is_listed[*at]) {
+            self.promote_listed(start, start + at)?;
+        }
+
+        let ordered = self.union(self.stack[start], self.stack[start + 1]);
+        self.stack.truncate(start);
+        ordered
     }
 
     /// Returns the union of two non-empty explicit sets.

@@ -170,7 +170,11 @@ impl SpecificationContext {
             }
         }
         // The step is followed even if an action property has no value on it, because TLC checks the invariants first.
-        let violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
+        let mut violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
+        if !checks.fairness_actions.is_empty() && is_allowed && matches!(violated, Ok(None)) {
+            let error = checks.fairness_actions.iter().find_map(|action| evaluator.holds(*action).err());
+            violated = error.map_or(Ok(None), |error| Err(self.failure(TEMPORAL, &error)));
+        }
         if let (Ok(Some(check)), true) = (&violated, self.is_continuing()) {
             let action = Action { process: 0, way: at as u32 };
             self.queue_step(evaluator, state, at, Failure::Property(check.name.clone(), action));
@@ -283,7 +287,8 @@ impl SpecificationWorker {
         }
         let has_step_checks = [&checks.constraints, &checks.action_constraints, &checks.steps, &checks.possibilities]
             .iter()
-            .any(|list| !list.is_empty());
+            .any(|list| !list.is_empty())
+            || !checks.fairness_actions.is_empty();
         for at in 0..count {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
             let (admission, violated) = if has_step_checks {

@@ -10,7 +10,6 @@ use super::{Formula, Property};
 use crate::model::system::{System, Worker};
 
 /// The predicates that must have a value in every state or on every step.
-#[derive(Default)]
 pub(super) struct TotalPredicates {
     of_states: Vec<usize>,
     of_steps: Vec<usize>,
@@ -43,20 +42,13 @@ fn can_guard(formula: &Formula) -> bool {
 
 impl TotalPredicates {
     pub(super) fn new(system: &impl System, properties: &[Property]) -> Self {
-        let mut all = Self::default();
+        let mut found = Vec::new();
         for property in properties {
-            let mut found = Vec::new();
             add_unguarded(&property.formula, false, &mut found);
-            let (of_steps, of_states): (Vec<usize>, Vec<usize>) =
-                found.iter().partition(|at| system.is_step_predicate(**at));
-
-            // A conjunct with both kinds is usually `WF` or `SF`, whose `ENABLED` evaluates the action at a lower cost.
-            if of_states.is_empty() {
-                all.of_steps.extend(&of_steps);
-            }
-            all.of_states.extend(&of_states);
         }
-        all
+
+        let (of_steps, of_states) = found.iter().partition(|at| system.is_step_predicate(**at));
+        Self { of_states, of_steps }
     }
 
     /// Evaluates the predicates on the expanded part of the graph. The evaluator keeps their values for the search.

@@ -70,7 +70,8 @@ impl Resolver<'_> {
                 TermKind::Builtin(Builtin::Apply, vec![self.expr(function), self.key(arguments)])
             }
             ExprKind::Field(record, field) => {
-                TermKind::Builtin(Builtin::Apply, vec![self.expr(record), field_key(field)])
+                let name = term(TermKind::Literal(field.text.value()), e.span);
+                TermKind::Builtin(Builtin::Apply, vec![self.expr(record), name])
             }
             ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
             ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),

@@ -72,7 +72,7 @@ impl Case {
     }
 
     fn add_behaviour(&mut self, random: &mut Rng) {
-        let is_wide = random.u8(..200) == 0;
+        let is_wide = random.u8(..40) == 0;
         self.features.extend(is_wide.then_some("a wide frontier"));
         self.features.extend(self.is_mpcal.then_some("an MPCal block"));
 
@@ -100,9 +100,10 @@ impl Case {
             let names = "x, y, s, r, owners, started, copy, h";
             let init = initial.join(r" /\ ") + pick(random, &["", "", r" /\ (x = 0 \/ $B)"]);
             let next: String = actions.iter().map(Action::as_disjunct).collect();
+            let fairness = pick(random, &["", "", r" /\ WF_x($B /\ x' = $I % 3)", r" /\ SF_vars($B /\ Next)"]);
             format!(
                 "VARIABLES {names}\nvars == <<{names}>>\nInit == {init}\nNext ==\n{next}\
-                 Spec == Init /\\ [][Next]_vars /\\ WF_vars(Next)\n"
+                 Spec == Init /\\ [][Next]_vars /\\ WF_vars(Next){fairness}\n"
             )
         };
     }
