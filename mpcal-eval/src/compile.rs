@@ -44,7 +44,7 @@ use self::scope::{Scope, Scopes};
 pub(crate) use self::solutions::{Solution, COLLECT};
 use self::subactions::Subactions;
 pub use self::temporal::Temporal;
-pub(crate) use self::temporal::{Obligation, Predicate};
+pub(crate) use self::temporal::{FairnessChecks, Obligation, Predicate};
 use crate::machine::{Code, Frame, Layout, LazyCell, Machine, Registers, Shape, Site};
 use crate::probe::Probes;
 use crate::spec::{DefinitionId, Spec, Term, TermKind, Update};
@@ -79,8 +79,8 @@ pub(crate) struct Compiler<'s> {
     has_commands: bool,
     /// `true` if the initial predicate may run a command.
     pub(crate) starts_with_commands: bool,
-    /// The predicates that evaluate the parts of fairness conditions that the next-state relation lacks.
-    pub(crate) unexplored: Vec<usize>,
+    /// The checks so far, while the temporal conjuncts of a specification are compiled.
+    pub(crate) fairness_checks: Option<FairnessChecks>,
     subactions: Subactions<'s>,
     term_count: usize,
     /// The variables that an enclosing term has already found to be unchanged.
@@ -89,7 +89,7 @@ pub(crate) struct Compiler<'s> {
     enumerated: HashSet<usize>,
     /// The bindings of the local names that the terms so far apply as functions.
     applied: HashSet<usize>,
-    /// `true` while the action of a fairness condition is compiled, if it is a choice between subactions.
+    /// `true` while the action of a fairness condition is compiled, if another evaluation meets its errors.
     is_in_fairness: bool,
     /// The number of calls that have been compiled as named actions.
     named_count: usize,
@@ -131,7 +131,7 @@ impl<'s> Compiler<'s> {
             is_impure: false,
             has_commands: false,
             starts_with_commands: false,
-            unexplored: Vec::new(),
+            fairness_checks: None,
             subactions: Subactions::default(),
             term_count: 0,
             unchanged: Vec::new(),

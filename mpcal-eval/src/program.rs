@@ -13,7 +13,7 @@ use mpcal_values::Value;
 
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
-use crate::compile::{Action, Compiler, Goal, Label, Obligation, Predicate, Scoped, Temporal};
+use crate::compile::{Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, Scoped, Temporal};
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
 use crate::probe::Probes;
@@ -67,9 +67,10 @@ pub struct Checks {
     /// The predicates of those conjuncts that must be evaluated in each state, because TLC reports their errors.
     #[doc(hidden)]
     pub fairness_guards: Vec<usize>,
-    /// The actions of those conjuncts that must be evaluated on each step, for the same reason.
+    /// The actions of those conjuncts that must be evaluated on each step, each after a state predicate that is true
+    /// where that is unnecessary.
     #[doc(hidden)]
-    pub fairness_actions: Vec<usize>,
+    pub fairness_actions: Vec<(Option<usize>, usize)>,
     /// The liveness properties, each with its name.
     pub liveness: Vec<(Arc<str>, Temporal)>,
 }
@@ -151,12 +152,12 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
     let mut trivial = None;
     for NamedTerm { name, term } in &spec.properties {
         compiler.watch_property(Scoped::closed(term));
-        for obligation in compiler.obligations(Scoped::closed(term))? {
+        let obligations = compiler.obligations(Scoped::closed(term))?;
+        trivial = trivial.or(compiler.has_vanished(Scoped::closed(term), &obligations).then_some(term.location));
+
+        for obligation in obligations {
             let (list, t) = match obligation {
-                Obligation::Initially(t) => {
-                    trivial = trivial.or(compiler.vanished_part(Scoped::closed(term), t));
-                    (&mut checks.initial, t)
-                }
+                Obligation::Initially(t) => (&mut checks.initial, t),
                 Obligation::Invariant(t) => (&mut checks.invariants, t),
                 Obligation::Steps { whole, .. } => (&mut checks.steps, whole),
                 Obligation::Temporal(t) => {
@@ -173,11 +174,12 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
     }
 
     if !checks.liveness.is_empty() {
-        // The liveness check evaluates the predicates of the properties in every state.
-        compiler.unexplored.clear();
+        compiler.fairness_checks = Some(FairnessChecks::default());
         checks.fairness = fairness.into_iter().map(|t| compiler.temporal(t, 0)).collect::<Result<_, _>>()?;
-        (checks.fairness_actions, checks.fairness_guards) =
-            compiler.unexplored.iter().partition(|at| compiler.predicates[**at].is_step);
+
+        let FairnessChecks { guards, actions } = compiler.fairness_checks.take().unwrap_or_default();
+        checks.fairness_guards = guards;
+        checks.fairness_actions = actions;
     }
     Ok(checks)
 }

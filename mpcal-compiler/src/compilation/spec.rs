@@ -33,7 +33,6 @@ pub struct SpecOptions {
     /// The TLC configuration (`.cfg`), which gives the values of constants and the formulas to check.
     ///
     /// It may also be a file `Name.tla` with a part that starts with the line `---- CONFIG Name ----`.
-    #[doc(hidden)]
     pub configuration: Option<Source>,
     /// `true` to order strings and model values as TLC does, even if the specification has an algorithm.
     pub follow_tlc: bool,

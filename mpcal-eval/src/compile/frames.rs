@@ -3,8 +3,7 @@
 //! A fairness condition tests whether a given step satisfies `\E x \in S : A(x)`. Most steps change a
 //! variable that `A` keeps, so testing its frame condition first usually saves the whole loop.
 //!
-//! That would hide an error in the loop, so it is done only for the parts of the next-state relation, which the search
-//! evaluates in every state anyway.
+//! That would hide an error in the loop, so it is done only for actions that the search evaluates in every state anyway.
 
 use super::analysis::Level;
 use super::{Compiler, Scoped};

@@ -1,5 +1,7 @@
 //! The operators that relate two states: primes, `UNCHANGED`, subscripted actions, `ENABLED` and composition.
 
+use std::cell::Cell;
+
 use super::action::{Action, Goal, Mode};
 use super::analysis::substitutions_of;
 use super::builtins::junction;
@@ -7,6 +9,9 @@ use super::{Compiler, Scoped};
 use crate::machine::{Code, Eval, Machine, ReadSet, Registers, NEXT, NOW};
 use crate::spec::{Builtin, Location, TermKind};
 use crate::value::ValueId;
+
+/// The number of solutions beyond which testing an action on each step is cheaper than enumerating it.
+const MAX_SOLUTIONS: u32 = 256;
 
 /// Runs `code` in the next state.
 #[inline(always)]
@@ -82,7 +87,14 @@ impl<'s> Compiler<'s> {
         if tests.is_empty() {
             return variables;
         }
-        junction(t.term.location, false, [variables].into_iter().chain(tests).collect())
+
+        let parts: Vec<_> = [variables].into_iter().chain(tests).collect();
+        if !self.scopes.quantified.0.is_empty() {
+            // An `ENABLED` of an instance may leave later parts unassigned.
+            return junction(t.term.location, false, parts);
+        }
+        // TLC evaluates the whole subscript, even after a part that has changed.
+        Code::new(move |m| parts.iter().try_fold(true, |all, part| Ok(part.truth(m)? && all)).map(ValueId::boolean))
     }
 
     /// Compiles `UNCHANGED t` as an action, which assigns the variables that have no next value yet.
@@ -131,8 +143,9 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles `<<action>>_subscript` for a fairness condition or a liveness property, in which TLC tests the subscript first.
-    pub(super) fn fair_step(&mut self, action: Scoped<'s>, subscript: Scoped<'s>) -> Code {
-        self.is_in_fairness = self.is_explored(action) || self.guard_of_explored(action).is_some();
+    /// `is_checked` is `true` if another evaluation meets the errors in `action`, so that this one may take shortcuts.
+    pub(super) fn fair_step(&mut self, action: Scoped<'s>, subscript: Scoped<'s>, is_checked: bool) -> Code {
+        self.is_in_fairness = is_checked;
         let code = self.value(action);
         self.is_in_fairness = false;
 
@@ -153,6 +166,30 @@ impl<'s> Compiler<'s> {
             m.work += 2;
             m.in_new_step(|m| code.run(m, &|m| changed.truth(m))).map(ValueId::boolean)
         })
+    }
+
+    /// Compiles a state predicate that enumerates `<<action>>_subscript`, and is true only if that meets no error. A test
+    /// of the action on any one step evaluates a part of the same terms.
+    pub(super) fn is_total(&mut self, action: Scoped<'s>, subscript: Scoped<'s>) -> Code {
+        let code = self.action(action, Mode::new(Goal::Enabled));
+        let changed = self.changed(subscript);
+
+        Code::new(move |m| {
+            let count = Cell::new(0);
+            let visit = |m: &mut Machine| {
+                count.set(count.get() + 1);
+                changed.truth(m).map(|_| count.get() > MAX_SOLUTIONS)
+            };
+            let is_abandoned = m.catch(|m| m.in_new_step(|m| code.run(m, &visit)))?;
+            Ok(ValueId::boolean(is_abandoned == Ok(false)))
+        })
+    }
+
+    /// Returns `true` if `subscript` is a variable or a tuple of variables, and so always has a value.
+    pub(super) fn lists_variables(&mut self, subscript: Scoped<'s>) -> bool {
+        let mut tests = Vec::new();
+        self.in_new_epoch(false, |own| own.split_subscript(subscript, false, &mut Vec::new(), &mut tests));
+        tests.is_empty()
     }
 
     /// Compiles `A \cdot B` as a test on a complete step.

@@ -14,7 +14,7 @@ use crate::spec::{Binder, Builtin, DefinitionId, Term, TermKind};
 use crate::value::ValueId;
 
 /// The number of terms that are inspected to split one action.
-const MAX_INSPECTED: u32 = 50_000;
+const MAX_INSPECTED: u32 = 20_000;
 
 /// The largest constant set for which a `\E` is split into one alternative for each element.
 const MAX_INSTANCES: u64 = 128;
@@ -51,21 +51,25 @@ struct Splitter<'c, 's> {
     bound: Vec<usize>,
     /// The signature of those quantifiers.
     tokens: Vec<Token>,
-    /// The signature of each alternative, or `None` if it has none.
-    found: Vec<Option<Vec<Token>>>,
+    /// The signatures of the relation's choices and alternatives.
+    known: &'c mut HashSet<Vec<Token>>,
+    /// `true` while the relation is traversed, and `false` while an action is looked up.
+    is_recording: bool,
 }
 
 impl<'s> Compiler<'s> {
     /// Returns `true` if `action` is a choice between subactions.
     pub(super) fn is_explored(&mut self, action: Scoped<'s>) -> bool {
         let Some(relation) = self.subactions.relation else { return false };
-        if self.subactions.signatures.is_none() {
-            self.subactions.signatures = Some(self.signatures(relation).into_iter().flatten().collect());
-        }
+        let mut known = self.subactions.signatures.take().unwrap_or_else(|| {
+            let mut known = HashSet::default();
+            self.traverse(relation, &mut known, true);
+            known
+        });
 
-        let wanted = self.signatures(action);
-        let known = self.subactions.signatures.as_ref();
-        wanted.iter().all(|own| known.zip(own.as_ref()).is_some_and(|(known, own)| known.contains(own)))
+        let is_explored = self.traverse(action, &mut known, false);
+        self.subactions.signatures = Some(known);
+        is_explored
     }
 
     /// Returns the state predicate `guard` if `action` is `guard /\ rest` and `rest` is explored. PlusCal exempts a label
@@ -78,30 +82,28 @@ impl<'s> Compiler<'s> {
         (self.level(guard) < Level::Action && self.is_explored(action.with(rest))).then_some(guard)
     }
 
-    fn signatures(&mut self, action: Scoped<'s>) -> Vec<Option<Vec<Token>>> {
+    fn traverse(&mut self, action: Scoped<'s>, known: &mut HashSet<Vec<Token>>, is_recording: bool) -> bool {
         // The traversal keeps no code, so it does not count towards the size of the specification.
         let term_count = self.term_count;
         let found = self.in_new_epoch(false, |compiler| {
-            let mut splitter =
-                Splitter { compiler, budget: MAX_INSPECTED, bound: Vec::new(), tokens: Vec::new(), found: Vec::new() };
-            splitter.split(action);
-            splitter.found
+            Splitter { compiler, budget: MAX_INSPECTED, bound: Vec::new(), tokens: Vec::new(), known, is_recording }
+                .split(action)
         });
         self.term_count = term_count;
-        found
+        found.is_some()
     }
 }
 
 impl<'s> Splitter<'_, 's> {
-    fn split(&mut self, action: Scoped<'s>) {
+    /// Records or looks up the alternatives of `action`. A lookup returns `None` at the first unknown one.
+    fn split(&mut self, action: Scoped<'s>) -> Option<()> {
         let bound_count = self.bound.len();
         let token_count = self.tokens.len();
-        if self.try_split(action).is_none() {
-            self.found.push(None);
-        }
+        let found = self.try_split(action);
 
         self.bound.truncate(bound_count);
         self.tokens.truncate(token_count);
+        found.or(self.is_recording.then_some(()))
     }
 
     fn try_split(&mut self, action: Scoped<'s>) -> Option<()> {
@@ -110,25 +112,31 @@ impl<'s> Splitter<'_, 's> {
             return self.try_split(body);
         }
 
-        match &action.term.kind {
-            TermKind::Builtin(Builtin::Or, parts) => parts.iter().for_each(|part| self.split(action.with(part))),
-            TermKind::Builtin(Builtin::And, parts) if parts.len() == 1 => self.split(action.with(&parts[0])),
-            TermKind::Exists(binders, body) => self.split_quantifier(action, binders, body)?,
-            _ => {
-                self.add_opaque(action)?;
-                self.found.push(Some(self.tokens.clone()));
+        let token_count = self.tokens.len();
+        if self.add_opaque(action).is_some() {
+            if self.is_recording {
+                self.known.insert(self.tokens.clone());
+            } else if self.known.contains(&self.tokens) {
+                return Some(());
             }
         }
-        Some(())
+        self.tokens.truncate(token_count);
+
+        match &action.term.kind {
+            TermKind::Builtin(Builtin::Or, parts) => parts.iter().try_for_each(|part| self.split(action.with(part))),
+            // Nothing guards the first conjunct of a subaction.
+            TermKind::Builtin(Builtin::And, parts) if self.is_recording || parts.len() == 1 => {
+                self.split(action.with(parts.first()?))
+            }
+            TermKind::Exists(binders, body) => self.split_quantifier(action, binders, body),
+            _ => None,
+        }
     }
 
     /// Splits `\E binders : body` in the scope of `outer`, one binder at a time.
     fn split_quantifier(&mut self, outer: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Option<()> {
         self.budget = self.budget.checked_sub(1)?;
-        let Some((binder, rest)) = binders.split_first() else {
-            self.split(outer.with(body));
-            return Some(());
-        };
+        let Some((binder, rest)) = binders.split_first() else { return self.split(outer.with(body)) };
 
         let set = outer.with(&binder.set);
         if self.constant(set).is_some_and(|set| self.compiler.machine.size(set).is_at_most(MAX_INSTANCES)) {

@@ -59,6 +59,16 @@ impl Temporal {
         disjunction
     }
 
+    /// Returns `P` if the formula is `[]P` or `<>P`, apart from negations.
+    fn modal_predicate(&self, is_inside: bool) -> Option<usize> {
+        match self {
+            Self::Predicate(predicate) => is_inside.then_some(*predicate),
+            Self::Not(inner) => inner.modal_predicate(is_inside),
+            Self::Always(inner) => inner.modal_predicate(true),
+            Self::All(_) => None,
+        }
+    }
+
     fn always(self) -> Self {
         Self::Always(Box::new(self))
     }
@@ -73,6 +83,15 @@ pub(crate) struct Predicate {
     pub(crate) code: Code,
     /// `true` if the predicate is evaluated on a step.
     pub(crate) is_step: bool,
+}
+
+/// The predicates that meet the errors in the temporal conjuncts of a specification.
+#[derive(Default)]
+pub(crate) struct FairnessChecks {
+    /// The predicates to evaluate in every state.
+    pub(crate) guards: Vec<usize>,
+    /// The actions to evaluate on every step, each after a state predicate that is true where that is unnecessary.
+    pub(crate) actions: Vec<(Option<usize>, usize)>,
 }
 
 /// One conjunct of a specification or a property.
@@ -221,9 +240,12 @@ impl<'s> Compiler<'s> {
         }
     }
 
-    /// Returns the location of `part`, a conjunct of `property`, if a constant condition has reduced it to `TRUE`.
-    pub(crate) fn vanished_part(&mut self, property: Scoped<'s>, part: Scoped<'s>) -> Option<Location> {
-        (self.level(property) == Level::Temporal && self.constant_truth(part) == Some(true)).then(|| part.location())
+    /// Returns `true` if constant conditions have reduced the temporal formula `property` to these true `parts`.
+    pub(crate) fn has_vanished(&mut self, property: Scoped<'s>, parts: &[Obligation<'s>]) -> bool {
+        let is_temporal = self.level(property) == Level::Temporal;
+        let is_true =
+            |part: &Obligation<'s>| matches!(part, Obligation::Initially(t) if self.constant_truth(*t) == Some(true));
+        is_temporal && !parts.is_empty() && parts.iter().all(is_true)
     }
 
     /// Splits a specification or a property into its conjuncts.
@@ -265,7 +287,9 @@ impl<'s> Compiler<'s> {
     pub(crate) fn temporal(&mut self, t: Scoped<'s>, mut depth: u32) -> Result<Temporal, Error> {
         if let TermKind::Builtin(Builtin::ActionAndChange, parts) = &t.term.kind {
             self.analysis.count_root(t.term);
-            let taken = self.in_new_epoch(false, |own| own.fair_step(t.with(&parts[0]), t.with(&parts[1])));
+            let is_explored = self.is_explored(t.with(&parts[0]));
+            let taken =
+                self.in_new_epoch(false, |own| own.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored));
             return Ok(Temporal::Predicate(self.add_predicate(t, taken, true)));
         }
         if self.level(t) < Level::Temporal {
@@ -309,11 +333,12 @@ impl<'s> Compiler<'s> {
             return Ok(Temporal::constant(holds));
         }
         let mut parts = all(self, operands.iter().map(|operand| t.with(operand)).collect())?.into_iter();
-        if let (Builtin::Always | Builtin::Eventually | Builtin::LeadsTo, [Temporal::Predicate(first), ..]) =
-            (builtin, parts.as_slice())
-        {
-            let is_pure = !self.summary(t).is_impure;
-            self.unexplored.extend(is_pure.then_some(*first));
+        if matches!(builtin, Builtin::Always | Builtin::Eventually) && !self.summary(t).is_impure {
+            // TLC evaluates the `P` of `[]<>P` and `<>[]P` everywhere.
+            parts.as_slice()[0]
+                .modal_predicate(false)
+                .into_iter()
+                .for_each(|predicate| self.require_value(None, predicate));
         }
 
         let mut next = || parts.next().expect("an operator has all of its operands");
@@ -351,20 +376,49 @@ impl<'s> Compiler<'s> {
         guards.iter().any(|guard| self.constant_truth(t.with(guard)) == Some(deciding)).then_some(result)
     }
 
+    /// Makes the search evaluate `predicate` everywhere, if it is a part of the specification. An action is skipped in the
+    /// states that satisfy `unless`.
+    fn require_value(&mut self, unless: Option<usize>, predicate: usize) {
+        let Some(checks) = &mut self.fairness_checks else { return };
+        if self.predicates[predicate].is_step {
+            checks.actions.push((unless, predicate));
+        } else {
+            checks.guards.push(predicate);
+        }
+    }
+
+    /// Makes the search meet the errors of `<<action>>_subscript` on every step, for the fairness condition `t`.
+    fn require_steps(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>) {
+        let is_total = self.in_new_epoch(false, |own| own.is_total(action, subscript));
+        let is_total = self.memoized(t, is_total);
+        let is_total = self.add_predicate(t, is_total, false);
+
+        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript, false));
+        let taken = self.add_predicate(t, taken, true);
+        self.require_value(Some(is_total), taken);
+    }
+
     /// Translates the formula `t`, which is `WF_subscript(action)`, or `SF_subscript(action)` if `is_strong` is `true`.
     fn fairness(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>, is_strong: bool) -> Temporal {
         let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
         let enabled = self.add_predicate(t, enabled, false);
-        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript));
-        let taken = self.add_predicate(t, taken, true);
 
-        if self.subactions.relation.is_some() && !self.summary(action).is_impure && !self.is_explored(action) {
-            let guard = self.guard_of_explored(action).map(|guard| self.predicate(guard));
-            self.unexplored.extend(guard.map_or_else(|| vec![enabled, taken], |guard| vec![guard]));
+        let is_explored = self.is_explored(action);
+        let guard = (!is_explored).then(|| self.guard_of_explored(action)).flatten();
+        let is_covered = is_explored || guard.is_some();
+        let needs_checks = self.fairness_checks.is_some() && !self.summary(t).is_impure;
+
+        if needs_checks && !(is_covered && self.lists_variables(subscript)) {
+            self.require_value(None, enabled);
+            self.require_steps(t, action, subscript);
+        } else if let Some(guard) = guard.filter(|_| needs_checks) {
+            let guard = self.predicate(guard);
+            self.require_value(None, guard);
         }
 
-        let taken = Temporal::Predicate(taken);
+        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript, is_covered || needs_checks));
+        let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
         let disabled = Temporal::Predicate(enabled).negated();
         let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };
         Temporal::any([disabled, taken.eventually().always()])

@@ -138,7 +138,7 @@ impl SpecificationContext {
     }
 
     /// Checks the selected step, which leads from `state` to the successor with the index `at`. Returns whether the
-    /// search must follow it, and the action property that it violates.
+    /// search must follow it, and the action property that it violates. `fairness_actions` only need to have a value.
     #[inline]
     fn check_step(
         &self,
@@ -146,6 +146,7 @@ impl SpecificationContext {
         state: &StateVector,
         at: usize,
         weight: u32,
+        fairness_actions: &[usize],
     ) -> Result<(Admission, Violation<'_>), Failure> {
         let checks = self.program.checks();
         let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
@@ -171,8 +172,8 @@ impl SpecificationContext {
         }
         // The step is followed even if an action property has no value on it, because TLC checks the invariants first.
         let mut violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
-        if !checks.fairness_actions.is_empty() && is_allowed && matches!(violated, Ok(None)) {
-            let error = checks.fairness_actions.iter().find_map(|action| evaluator.holds(*action).err());
+        if !fairness_actions.is_empty() && is_allowed && matches!(violated, Ok(None)) {
+            let error = fairness_actions.iter().find_map(|action| evaluator.holds(*action).err());
             violated = error.map_or(Ok(None), |error| Err(self.failure(TEMPORAL, &error)));
         }
         if let (Ok(Some(check)), true) = (&violated, self.is_continuing()) {
@@ -273,6 +274,10 @@ impl SpecificationWorker {
         for guard in &checks.fairness_guards {
             evaluator.holds(*guard).map_err(|error| context.failure(TEMPORAL, &error))?;
         }
+        let mut doubtful = Vec::new();
+        for (is_total, action) in &checks.fairness_actions {
+            doubtful.extend(is_total.is_none_or(|is_total| evaluator.holds(is_total) != Ok(true)).then_some(*action));
+        }
 
         let computed = match &context.history {
             None => evaluator.compute_successors(),
@@ -288,13 +293,13 @@ impl SpecificationWorker {
         let has_step_checks = [&checks.constraints, &checks.action_constraints, &checks.steps, &checks.possibilities]
             .iter()
             .any(|list| !list.is_empty())
-            || !checks.fairness_actions.is_empty();
+            || !doubtful.is_empty();
         for at in 0..count {
             let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
             let (admission, violated) = if has_step_checks {
                 evaluator.select(at);
                 context.history.iter().for_each(|history| history.select(at));
-                context.check_step(evaluator, state, at, weight)?
+                context.check_step(evaluator, state, at, weight, &doubtful)?
             } else {
                 (Admission::Allowed, Ok(None))
             };
