@@ -3,6 +3,9 @@
 mod clients;
 mod cluster_file;
 mod constants;
+#[path = "../../../damage/mod.rs"]
+mod damage;
+mod damaged_files;
 mod diff;
 mod exits;
 mod frames;
