@@ -13,7 +13,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     // The released model defines the types of the client protocol and of old data directories.
     let released = PathBuf::from(env::var("OUT_DIR")?).join("released");
     fs::create_dir_all(&released)?;
-    mpcal_build::Config::new().out_dir(released).build("../tests/compat/b166118/examples/raftkv/raftkv.tla");
+    mpcal_build::Config::new().out_dir(released).build("released/raftkv.tla");
     compile_protos()
 }
 
