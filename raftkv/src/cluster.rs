@@ -5,18 +5,20 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{anyhow, ensure, Context, Result};
+use anyhow::{anyhow, bail, ensure, Context, Result};
 use mpcal_runtime::host::{self, Address, Channels, Listener};
 use mpcal_runtime::resource::{input, output, InputSender, Shared};
 use mpcal_runtime::{Node, StepLog};
 use tokio::task::JoinSet;
 
+use crate::consensus::applied_file::AppliedFile;
 use crate::consensus::compaction::GatedSnapshot;
 use crate::consensus::data_directory::DataDirectory;
 use crate::consensus::fate::Fate;
 use crate::consensus::members::Details;
 use crate::consensus::orders::Orders;
 use crate::consensus::peers::{self, PeerPort};
+use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::requests::{Answers, Requests};
 use crate::consensus::sessions::Sessions;
 use crate::consensus::timer::ElectionTimer;
@@ -101,13 +103,24 @@ impl Server {
         let listener = listen(&settings.listen_peers, settings).await?;
         let channels = Arc::new(Channels::new(listener).with_advice(peers::FOREIGN_PEER_ADVICE));
         let port = PeerPort::new(settings, &channels, defaults::identity(&constants));
-        let (id, own) = identify(settings, &data, &port).await?;
-        let origin = data.origin(id, settings, &constants)?;
+        let (id, mut own) = identify(settings, &data, &port).await?;
+        let mut origin = data.origin(id, settings, &constants)?;
 
         let (stored, none) = (data.raft_log.load(), constants.no_configuration()?);
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
-        let last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
+        let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
         check_owner(settings, &own, last.members.get(&id))?;
+
+        // The member's record is newer than `--initial-cluster`, but not than a cluster file.
+        let details = last.members.get(&id).map_or_else(|| Details::initial(&own, settings), Details::of);
+        if let Some(peers) = details.peers().filter(|_| own.id.is_none()) {
+            own.peers = peers;
+        }
+        if settings.forces_new_cluster {
+            last = data.force_new_cluster(&origin.0.identity, &details, &constants).await?;
+            origin = data.origin(id, settings, &constants)?;
+        }
+
         port.update(&last);
         let is_alone = last.voters.iter().eq([&id]);
         let timer = ElectionTimer::new(settings.heartbeat_interval, settings.election_timeout, is_alone);
@@ -115,8 +128,12 @@ impl Server {
         let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
         let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
         let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
-        let (mark, publisher) = progress::open(&settings.data, origin.0.identity.disk, &machine, &settled)
-            .with_context(|| format!("cannot open the applied index in {}", settings.data.display()))?;
+
+        let applied = AppliedFile::open(&settings.data, origin.0.identity.disk)
+            .with_context(|| format!("cannot open {}", AppliedFile::path(&settings.data).display()))?;
+        let gate = RecoveryGate::new(settings, &data.raft_log.load(), applied.stored, is_alone, &leader)?;
+        let (mark, publisher) = progress::open(applied, &machine, &settled);
+
         let (requests, queue) = input(MAX_REQUESTS);
         let ((local, local_replies), (remote, remote_replies)) = (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
@@ -127,6 +144,8 @@ impl Server {
             leases: std::sync::OnceLock::new(),
             vote: data.vote.clone(),
             raft_log: data.raft_log.clone(),
+            wal: data.wal.clone(),
+            gate: gate.clone(),
             configuration: configuration.clone(),
             published: publisher.published.clone(),
             sessions: sessions.clone(),
@@ -146,6 +165,7 @@ impl Server {
         };
 
         let mut tasks = Tasks::default();
+        tasks.spawn(gate.open_when_current(publisher.published.clone(), origin.0.identity.clone()));
         tasks.spawn(publisher.run(local_replies, sessions.clone()));
         tasks.spawn(sessions.serve_barriers());
         tasks.spawn(timer.clone().tick(beat.clone()));
@@ -249,6 +269,10 @@ async fn identify(settings: &ConsensusSettings, data: &DataDirectory, port: &Pee
         let unlisted = || InitialMember::new(settings.name.clone(), settings.listen_peers.clone());
         return Ok((id, settings.own().cloned().unwrap_or_else(|_| unlisted())));
     }
+    if let Some(error) = &settings.initial_cluster_error {
+        bail!("{error}");
+    }
+
     let own = settings.own()?.clone();
     let id =
         if settings.joins && own.id.is_none() { join::find_id(port, settings).await? } else { settings.id_of(&own) };

@@ -3,6 +3,7 @@
 //! Nothing here decides an election or a commit. These modules give the model its links, timers and disk, and give the
 //! rest of the server access to what the model has decided.
 
+pub(crate) mod applied_file;
 pub(crate) mod compaction;
 pub(crate) mod data_directory;
 pub(crate) mod fate;
@@ -11,12 +12,14 @@ pub(crate) mod heartbeat;
 pub(crate) mod join;
 pub(crate) mod members;
 mod migration;
+mod new_cluster;
 pub(crate) mod orders;
 pub(crate) mod pacemaker;
 pub(crate) mod peers;
 pub(crate) mod probes;
 pub(crate) mod progress;
 pub(crate) mod raft_log;
+pub(crate) mod recovery;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 pub(crate) mod timer;

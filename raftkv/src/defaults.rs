@@ -16,7 +16,7 @@ const WINDOW_BYTES: i64 = 4 << 20;
 /// The maximum size of the entries that a server applies in one step, in bytes.
 const BATCH_BYTES: i64 = 1 << 20;
 /// The size of the applied entries that compaction retains, in bytes. It runs after every 64th of this size.
-const KEEP_BYTES: i64 = 16 << 20;
+pub(crate) const KEEP_BYTES: i64 = 16 << 20;
 /// The default for the minimum number of past revisions that stay available to reads and watches.
 pub(crate) const HISTORY: i64 = 10_000;
 /// The number of client sessions that the servers are guaranteed to remember. A server needs a client's session to

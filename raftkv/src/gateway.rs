@@ -33,6 +33,8 @@ const MAX_SESSIONS: usize = 1 << 16;
 const MAX_RESPONSES: usize = 4096;
 /// The time that a client has to complete the handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time for which a handshake waits until the server has recovered its users.
+const RECOVERY_TIMEOUT: Duration = Duration::from_millis(250);
 /// The size limit of a watch response, in bytes. No further revisions are added to a response that has reached this
 /// size. A revision is never split, so a response can exceed the limit.
 const WATCH_BATCH_BYTES: usize = 1 << 20;
@@ -125,7 +127,9 @@ impl Drop for ClientConnection {
 impl ClientConnection {
     async fn serve(mut self, stream: Stream, refusal: Option<String>) -> io::Result<()> {
         let service = self.service.clone();
-        service.handle.recovered().await;
+
+        // Only the handshake can explain a refusal. It reveals no data, and each request is checked again.
+        let _ = host::timeout(RECOVERY_TIMEOUT, service.handle.recovered()).await;
         if let Some(why) = refusal.or_else(|| service.access.check().err().map(|error| error.to_string())) {
             return host::timeout(HANDSHAKE_TIMEOUT, wire::refuse(stream, service.secret.is_some(), &why)).await?;
         }
@@ -145,7 +149,13 @@ impl ClientConnection {
         let handle = self.service.handle.clone();
         loop {
             let request = reader.next().await?;
+
+            // A server that waits to be added may report that it is empty.
+            if !matches!(request, ClientRequest::Status) || handle.status().last > 0 {
+                handle.parts.gate.pass().await.map_err(io::Error::other)?;
+            }
             self.service.access.check()?;
+
             match request {
                 ClientRequest::Request(request) if !wire::is_within_action_limit(&request.command) => {
                     let why = format!("a command has more than {} actions or conditions", wire::MAX_ACTIONS);

@@ -1,6 +1,7 @@
 //! A handle to a running server: read access to its Raft state, and the ways to submit commands and operator requests.
 
 mod changes;
+mod defragment;
 mod handover;
 pub(crate) mod leases;
 
@@ -8,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use mpcal_runtime::resource::{Durable, InputSender, Shared};
 use mpcal_runtime::value::Seq;
+use mpcal_runtime::wal::Wal;
 use tokio::sync::mpsc;
 
 pub use self::changes::ChangeError;
@@ -17,6 +19,7 @@ use crate::consensus::members::{self, Member};
 use crate::consensus::peers::PeerPort;
 use crate::consensus::progress::Published;
 use crate::consensus::raft_log::RaftLog;
+use crate::consensus::recovery::RecoveryGate;
 use crate::consensus::sessions::Sessions;
 use crate::model;
 use crate::raft::{Command, Configuration, Entry, Machine, Order, Outcome, Snapshot, NOBODY};
@@ -45,6 +48,8 @@ pub struct Handle {
 pub(crate) struct HandleParts {
     pub vote: Durable<i64>,
     pub raft_log: RaftLog,
+    pub wal: Wal,
+    pub gate: RecoveryGate,
     /// The last configuration in the log, which may not be committed.
     pub configuration: Shared<Configuration>,
     pub published: Published,
@@ -141,11 +146,11 @@ impl Handle {
         self.parts.sessions.read_barrier().await
     }
 
-    /// Waits until a restarted server has applied again what it had applied before. This needs no other server.
+    /// Waits until the state machine reflects everything that this server may have acknowledged before it started.
+    ///
+    /// This needs a leader only if the server is new, or cannot tell whether the last entries of its log are committed.
     pub async fn recovered(&self) {
-        let mut progress = self.parts.published.progress.subscribe();
-        // The handle keeps the sender, so waiting cannot fail.
-        let _ = progress.wait_for(|progress| progress.recovered.is_some_and(|index| progress.applied >= index)).await;
+        self.parts.gate.opened().await;
     }
 
     /// Returns the server's state machine, which reflects the applied entries that depend on no pending disk write.

@@ -4,6 +4,8 @@
 //! jump. The history must be linearizable, every command must complete once the faults have ended, and the invariants
 //! must hold throughout.
 
+#[path = "../../tests/damage/mod.rs"]
+mod damage;
 mod history;
 mod invariants;
 mod members;

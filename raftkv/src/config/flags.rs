@@ -67,19 +67,49 @@ impl Options {
             data.display()
         );
         let listen = self.parse("listen-peer-urls", only_url)?.map_or_else(|| url(PEER_URL), Ok)?;
+        let advertised = self.parse("initial-advertise-peer-urls", only_url)?;
+
+        // A member with data takes the members from its log, so the list may be stale.
+        let (members, initial_cluster_error) = match self.initial_cluster(&name, &listen, advertised.clone()) {
+            Ok(members) => (members, None),
+            Err(error) if data.join("log").exists() => {
+                self.notice(format!("--initial-cluster has no effect on a member with data ({error:#})"));
+                let own = advertised.unwrap_or_else(|| reachable(&listen));
+                (vec![(name.clone(), own)], Some(format!("{error:#}")))
+            }
+            Err(error) => return Err(error),
+        };
+
+        let mut settings = ConsensusSettings::single(name, data, bindable(&listen).address);
+        settings.initial_cluster =
+            members.into_iter().map(|(name, url)| InitialMember::new(name, url.address)).collect();
+        settings.initial_cluster_error = initial_cluster_error;
+        settings.tls = self.peer_tls(listen.is_secure)?;
+        settings.secret = self.path("secret-file").map(|path| secret(&path)).transpose()?;
+        settings.keep = self.number("snapshot-count", 1..=MAX_COUNT.unsigned_abs())?.unwrap_or(settings.keep);
+        if ADDRESS_OPTIONS.iter().all(|name| self.text(name).is_none()) {
+            settings.listen_clients = Some(NATIVE_ADDRESS.parse()?);
+            settings.initial_cluster[0].clients.clone_from(&settings.listen_clients);
+        }
+        Ok(settings)
+    }
+
+    /// Returns the members of a new cluster, after checking them against this member's name and peer URLs.
+    fn initial_cluster(&self, name: &str, listen: &Url, advertised: Option<Url>) -> Result<Vec<(String, Url)>> {
         let members = self.parse("initial-cluster", members)?;
         let listed = members.as_ref().map(|members| {
             let own = members.iter().find(|(other, _)| *other == name).map(|(_, url)| url.clone());
             own.with_context(|| format!("--initial-cluster has no member `{name}`: add it, or correct --name"))
         });
-        let advertised = match (self.parse("initial-advertise-peer-urls", only_url)?, listed.transpose()?) {
+        let advertised = match (advertised, listed.transpose()?) {
             (Some(advertised), Some(listed)) if advertised != listed => bail!(
                 "--initial-advertise-peer-urls is {advertised}, but --initial-cluster has {listed} for `{name}`: make \
                  them equal"
             ),
-            (advertised, listed) => advertised.or(listed).unwrap_or_else(|| reachable(&listen)),
+            (advertised, listed) => advertised.or(listed).unwrap_or_else(|| reachable(listen)),
         };
-        let members = members.unwrap_or_else(|| vec![(name.clone(), advertised)]);
+
+        let members = members.unwrap_or_else(|| vec![(name.to_owned(), advertised)]);
         if let Some((other, url)) = members.iter().find(|(_, url)| url.is_secure != listen.is_secure) {
             bail!("`{other}` has the peer URL {url}, but --listen-peer-urls is {listen}: use one scheme for all peers");
         }
@@ -89,17 +119,7 @@ impl Options {
                 || members.iter().all(|(_, url)| is_loopback(&url.address)),
             "the other members cannot reach the default peer URL {PEER_URL}: set --listen-peer-urls"
         );
-        let mut settings = ConsensusSettings::single(name, data, bindable(&listen).address);
-        settings.initial_cluster =
-            members.into_iter().map(|(name, url)| InitialMember::new(name, url.address)).collect();
-        settings.tls = self.peer_tls(listen.is_secure)?;
-        settings.secret = self.path("secret-file").map(|path| secret(&path)).transpose()?;
-        settings.keep = self.number("snapshot-count", 1..=MAX_COUNT.unsigned_abs())?.unwrap_or(settings.keep);
-        if ADDRESS_OPTIONS.iter().all(|name| self.text(name).is_none()) {
-            settings.listen_clients = Some(NATIVE_ADDRESS.parse()?);
-            settings.initial_cluster[0].clients.clone_from(&settings.listen_clients);
-        }
-        Ok(settings)
+        Ok(members)
     }
 
     fn peer_tls(&mut self, is_secure: bool) -> Result<Option<Tls>> {
@@ -143,6 +163,7 @@ impl Options {
     fn apply_to_consensus(&self, settings: &mut ConsensusSettings) -> Result<()> {
         let state = self.parse("initial-cluster-state", |text| choice(text, ["new", "existing"]))?;
         settings.joins = state.map_or(settings.joins, |state| state == "existing");
+        settings.forces_new_cluster = self.is_on("force-new-cluster")?;
         if let Some(token) = self.text("initial-cluster-token") {
             token.clone_into(&mut settings.token);
         }

@@ -59,6 +59,7 @@ const OPTIONS: &[OptionSpec] = &[
     option(WithoutFile, "initial-cluster", "NAME=URL,...", "The members of a new cluster [default: only this one]"),
     option(Always, "initial-cluster-state", "new|existing", "Whether a member without data forms or joins a cluster"),
     option(Always, "initial-cluster-token", "TEXT", "A text that distinguishes clusters with the same members"),
+    option(Always, "force-new-cluster", "BOOL", "Make this member, with its data, the only one of a new cluster"),
     option(Always, "listen-metrics-urls", "URLS", "Where to serve only health checks and metrics"),
     option(Always, "heartbeat-interval", "MS", "The interval between heartbeats [default: 50]"),
     option(Always, "election-timeout", "MS", "The shortest election timeout [default: 200]"),
@@ -123,7 +124,6 @@ const OPTIONS: &[OptionSpec] = &[
     option(Only(&["false"]), "enable-pprof", "BOOL", "raftkv has no Go profiler"),
     option(Only(&["false"]), "auto-tls", "BOOL", NO_AUTO_TLS),
     option(Only(&["false"]), "peer-auto-tls", "BOOL", NO_AUTO_TLS),
-    option(Only(&["false"]), "force-new-cluster", "BOOL", "use `raftkv snapshot restore` to start a new cluster"),
     option(Only(&["false"]), "unsafe-no-fsync", "BOOL", "raftkv always flushes its log"),
     option(Only(&["off"]), "proxy", "MODE", "raftkv has no proxy mode"),
 

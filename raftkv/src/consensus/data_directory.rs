@@ -1,5 +1,6 @@
 //! A server's data directory: the model's persistent variables, and the identity that an empty directory receives.
 
+use std::io;
 use std::sync::Arc;
 
 use anyhow::{anyhow, ensure, Context, Result};
@@ -10,6 +11,7 @@ use mpcal_runtime::value::Function;
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
+use super::applied_file::AppliedFile;
 use super::migration::{self, ReleasedLog};
 use super::raft_log::RaftLog;
 use super::{forbidden, members};
@@ -21,6 +23,10 @@ use crate::settings::ConsensusSettings;
 const SCHEMA: u32 = 2;
 /// The size of the records that may wait to be written, in bytes.
 const MAX_WAITING: usize = 8 << 20;
+/// The advice for a data directory that has lost data.
+pub(super) const REMEDY: &str = "If the other members have a quorum, remove this member, add it again, and start it \
+                                 with an empty directory. Otherwise start an intact member with --force-new-cluster, \
+                                 or use `raftkv snapshot restore`";
 
 /// The open data directory of a server.
 pub(crate) struct DataDirectory {
@@ -38,9 +44,26 @@ impl DataDirectory {
     pub(crate) fn open(settings: &ConsensusSettings, constants: &Arc<Constants>) -> Result<Self> {
         let (directory, path) = (&settings.data, settings.data.join("log"));
         host::disk().create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
+
+        // The log of an earlier release has no watermark that would reveal its loss.
+        let applied = AppliedFile::path(directory);
+        let has_applied =
+            !AppliedFile::read(directory).with_context(|| format!("cannot read {}", applied.display()))?.is_empty();
+        let loss = || {
+            format!(
+                "{} is missing or empty, but {} shows that it had entries. {REMEDY}",
+                path.display(),
+                applied.display()
+            )
+        };
+        ensure!(!has_applied || host::disk().exists(&path)?, loss());
+
         let open = || {
-            let wal =
-                Wal::open(&path, &WalConfig { schema: SCHEMA, max_waiting: MAX_WAITING, ..WalConfig::default() })?;
+            let config = WalConfig { schema: SCHEMA, max_waiting: MAX_WAITING, ..WalConfig::default() };
+            let wal = Wal::open_with_watermark(&path, &config).map_err(|error| match error.kind() {
+                io::ErrorKind::InvalidData => anyhow!("{error}. {REMEDY}"),
+                _ => error.into(),
+            })?;
             let released_log = migration::open(&wal, settings, constants)?;
             anyhow::Ok(Self {
                 identity: Durable::new(&wal, "identity", constants.no_identity())?,
@@ -52,7 +75,15 @@ impl DataDirectory {
                 wal,
             })
         };
-        open().with_context(|| format!("cannot open {}", path.display()))
+        let opened = open().with_context(|| format!("cannot open {}", path.display()))?;
+
+        ensure!(!has_applied || opened.term.load() > 0, loss());
+        ensure!(
+            !settings.forces_new_cluster || opened.raft_log.load().last() > 0,
+            "--force-new-cluster needs a member's data, but {} has none: check the data directory, or remove the flag",
+            directory.display()
+        );
+        Ok(opened)
     }
 
     /// Stores the converted data of an earlier release, if any. This cannot be undone.

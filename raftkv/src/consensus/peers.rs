@@ -194,7 +194,7 @@ impl MappingMacro for Inbox {
     type Write = Envelope;
 
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
-        let (peers, clients, envelope) = self.mailboxes.read(section, id)?;
+        let (peers, clients, mut envelope) = self.mailboxes.read(section, id)?;
         let (from, ours) = (*envelope.message.from(), self.settled.get(section).cluster);
         let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);
         if is_foreign && self.warned.is_none_or(|at| host::now() - at >= WARNING_INTERVAL) {
@@ -205,6 +205,14 @@ impl MappingMacro for Inbox {
                  addresses and data directories of both servers"
             );
         }
+
+        // After `--force-new-cluster`, an old member that has applied nothing names no cluster. It would not count this
+        // disk's vote, but would adopt the term of the response, so its request counts only as a greeting.
+        let is_misdirected = envelope.cluster == 0 && self.settled.get(section).retired.contains(&envelope.your_disk);
+        if is_misdirected && matches!(envelope.message, Message::RequestVote { .. }) {
+            envelope.message = Message::Hello { from, term: 0 };
+        }
+
         if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none() {
             self.port.learn(from, envelope.cluster != 0 && !is_foreign, peers.as_str(), clients.as_str());
         }

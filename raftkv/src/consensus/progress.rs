@@ -2,18 +2,15 @@
 //!
 //! The model may apply an entry before this server's copy is on disk, although the commit counted on that copy. The
 //! applied state therefore passes through an output, which holds it back like a reply. Its index is then written to the
-//! file `applied`, from which a restarted server recovers its commit index. As in etcd, that write is not flushed: it
-//! survives the death of the process, but not always a power loss.
+//! [`AppliedFile`], from which a restarted server recovers its commit index.
 
-use std::io::{self, Read, Seek, Write};
-use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use mpcal_runtime::host::{self, Access, DiskFile};
 use mpcal_runtime::resource::{output, Output, OutputReceiver, Shared};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::{Durability, MappingMacro, Section, StepResult};
 
+use super::applied_file::{AppliedFile, EntryId};
 use super::sessions::Sessions;
 use crate::compat::to_released;
 use crate::model;
@@ -30,8 +27,8 @@ type Update = (Mark, Machine, Configuration);
 pub(crate) struct Progress {
     pub applied: i64,
     pub commit: i64,
-    /// The commit index that the server recovered when it started, once that is known.
-    pub recovered: Option<i64>,
+    /// The term of the last applied entry.
+    pub applied_term: i64,
 }
 
 /// The applied state of a server, as far as it depends only on what is on disk.
@@ -56,27 +53,17 @@ pub(crate) struct Marker {
 pub(crate) struct Publisher {
     pub published: Published,
     updates: OutputReceiver<Update>,
-    file: Box<dyn DiskFile>,
-    disk: i64,
+    file: AppliedFile,
+    has_published: bool,
 }
 
-/// Opens the file `applied` in `directory`, whose identity is `disk`. `machine` and `settled` are the model's variables.
+/// Creates the model's `mark` and its publisher. `machine` and `settled` are the model's variables.
 pub(crate) fn open(
-    directory: &Path,
-    disk: i64,
+    file: AppliedFile,
     machine: &Shared<Machine>,
     settled: &Shared<Configuration>,
-) -> io::Result<(Marker, Publisher)> {
-    let (files, path) = (host::disk(), directory.join("applied"));
-    let exists = files.exists(&path)?;
-    let mut bytes = Vec::new();
-    if exists {
-        files.open(&path, Access::Read)?.read_to_end(&mut bytes)?;
-    }
-    let file = files.open(&path, if exists { Access::Write } else { Access::Create })?;
-    let word = |at: usize| Some(i64::from_le_bytes(*bytes.get(8 * at..)?.first_chunk()?));
-    let stored = word(0).zip(word(1)).filter(|(index, term)| bytes == encode(*index, *term, disk));
-    let (index, term) = stored.unwrap_or_default();
+) -> (Marker, Publisher) {
+    let EntryId { term, index } = file.stored.unwrap_or_default();
     let published = Published {
         machine: Shared::new(machine.load()),
         configuration: signal::Sender::new(settled.load()),
@@ -85,13 +72,7 @@ pub(crate) fn open(
     };
     let ((sender, updates), recovered) = (output(MAX_UPDATES), Mark { index, term, commit: 0 });
     let marker = Marker { recovered, machine: machine.clone(), settled: settled.clone(), updates: sender };
-    Ok((marker, Publisher { published, updates, file, disk }))
-}
-
-/// Returns the contents of the file. The last word exposes a torn write, and a file that belongs to another log.
-fn encode(index: i64, term: i64, disk: i64) -> Vec<u8> {
-    let check = (index.wrapping_mul(0x100_0000_01b3) ^ term).wrapping_mul(0x100_0000_01b3) ^ disk;
-    [index, term, check].map(i64::to_le_bytes).concat()
+    (marker, Publisher { published, updates, file, has_published: false })
 }
 
 impl raft::Marked for Marker {}
@@ -133,26 +114,20 @@ impl Publisher {
 
     /// Publishes the newest among `first` and the updates that are ready.
     fn publish(&mut self, first: Option<Update>) {
-        let mut recovered = self.published.progress.borrow().recovered;
         let updates = first.into_iter().chain(std::iter::from_fn(|| self.updates.try_receive()));
-        let newest = updates.inspect(|(mark, ..)| _ = recovered.get_or_insert(mark.commit)).last();
-        let Some((mark, machine, configuration)) = newest else { return };
-        if Some(mark.index) > recovered {
-            let bytes = encode(mark.index, mark.term, self.disk);
-            // An older mark is still true. A disk that is failing stops the server through the log.
-            if let Err(error) = self.file.rewind().and_then(|()| self.file.write_all(&bytes)) {
-                tracing::debug!(%error, "cannot record the applied index");
-            }
-        }
+        let Some((mark, machine, configuration)) = updates.last() else { return };
+        self.file.advance(EntryId { term: mark.term, index: mark.index });
+
+        let is_first = !std::mem::replace(&mut self.has_published, true);
         let published = &self.published;
         if let Some(released) = published.released.get() {
             released.store(to_released::machine(&machine));
         }
         published.machine.store(machine);
         let has_changed = published.configuration.borrow().index != configuration.index;
-        if has_changed || published.progress.borrow().recovered.is_none() {
+        if has_changed || is_first {
             published.configuration.send_replace(configuration);
         }
-        published.progress.send_replace(Progress { applied: mark.index, commit: mark.commit, recovered });
+        published.progress.send_replace(Progress { applied: mark.index, commit: mark.commit, applied_term: mark.term });
     }
 }

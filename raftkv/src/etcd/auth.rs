@@ -7,8 +7,8 @@
 //! - A read is checked again after it has run, when the copy is at least as new as the data that was read.
 //! - An administrative call, and any call that is about to be denied, first waits for the copy to catch up.
 //!
-//! An empty store has authentication disabled, so before any check, a server recovers its own store. A server that is
-//! joining also catches up with the leader, if it knows one.
+//! An empty store has authentication disabled, so no call gets here before the server has
+//! [recovered](crate::handle::Handle::recovered).
 
 mod audit;
 pub(super) mod needs;
@@ -33,7 +33,7 @@ pub(super) use self::needs::Need;
 use self::policy::{Policy, User};
 pub use self::token::bootstrap_password;
 use self::token::{Claims, TokenUses};
-use super::error::{EtcdError, TIMED_OUT};
+use super::error::EtcdError;
 use super::EtcdService;
 use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Failure, Guard, Outcome, Store};
 use crate::store::{self, KeyRange};
@@ -58,8 +58,6 @@ pub(crate) struct AuthState {
     audit: Audit,
     /// The permits for hashing passwords. Logins must not take all cores from the server.
     hashers: Arc<Semaphore>,
-    /// `true` once the server has recovered its store, and has applied the entry that binds it to its disk.
-    has_joined: AtomicBool,
 }
 
 impl Default for AuthState {
@@ -70,7 +68,6 @@ impl Default for AuthState {
             tokens: TokenUses::default(),
             audit: Audit::default(),
             hashers: Semaphore::new(cores.div_ceil(2)).into(),
-            has_joined: AtomicBool::new(false),
         }
     }
 }
@@ -186,30 +183,11 @@ impl EtcdService {
 
     /// Checks that `caller` meets all `needs`. Returns the version of the policy that says so.
     pub(super) async fn authorize(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
-        if !needs.is_empty() && !self.auth.has_joined.load(Ordering::Acquire) {
-            Box::pin(self.catch_up(needs)).await.map_err(|_| TIMED_OUT)?;
-        }
         match self.check_locally(caller, needs) {
             Ok(version) => Ok(version),
             // The user or the permission may be so new that this server has yet to apply it.
             Err(denial) => self.check(&Box::pin(self.freshest_store()).await.map_err(|_| denial)?, caller, needs),
         }
-    }
-
-    /// Waits until a server that has just started has a policy against which it can check `needs`.
-    async fn catch_up(&self, needs: &[Need]) -> Result<(), Status> {
-        self.handle.recovered().await;
-        let own_disk =
-            self.handle.parts.published.configuration.borrow().members.get(&self.handle.id).map(|own| own.disk);
-        if own_disk.is_some_and(|disk| disk != 0) {
-            self.auth.has_joined.store(true, Ordering::Release);
-        } else if needs.iter().any(|need| matches!(need, Need::Renew(_))) {
-            // A renewal waits for a leader, and is not checked again.
-            self.linearizable_store().await?;
-        } else {
-            self.freshest_store().await?;
-        }
-        Ok(())
     }
 
     /// Checks `needs` again if the policy no longer has the given `version`. Returns the current version.

@@ -171,7 +171,7 @@ impl EtcdService {
 
     /// Returns this server's store for a serializable read, which may be stale.
     ///
-    /// After a restart, this waits until the server has applied again what it had applied before.
+    /// After a restart, this waits until the server has recovered.
     pub(super) async fn serializable_store(&self) -> Result<Store, Status> {
         self.handle.recovered().await;
         Ok(self.state.now())

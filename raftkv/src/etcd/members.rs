@@ -70,7 +70,6 @@ impl cluster_server::Cluster for EtcdService {
         if request.into_inner().linearizable {
             self.handle.read_barrier().await?;
         }
-        self.handle.recovered().await;
         let (header, members) = self.member_listing();
         Ok(Response::new(MemberListResponse { header, members }))
     }

@@ -86,8 +86,10 @@ impl EtcdService {
         Ok(AlarmResponse { header: Some(self.header(state::revision(&self.state.now()))), alarms })
     }
 
-    /// Handles `Maintenance.Defragment`, which has nothing to do: a compaction frees its space at once.
+    /// Handles `Maintenance.Defragment`.
     pub(super) async fn handle_defragment(&self) -> Result<DefragmentResponse, Status> {
+        self.handle.defragment().await.map_err(|error| Status::internal(format!("cannot rewrite the log: {error}")))?;
+
         let revision = state::revision(&self.serializable_store().await?);
         Ok(DefragmentResponse { header: Some(self.header(revision)) })
     }

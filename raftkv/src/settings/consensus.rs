@@ -16,6 +16,10 @@ pub struct ConsensusSettings {
     pub data: PathBuf,
     /// The members with which the cluster starts.
     pub initial_cluster: Vec<InitialMember>,
+    /// The reason why `--initial-cluster` was set aside, which stops a server whose directory turns out to be unused.
+    pub(crate) initial_cluster_error: Option<String>,
+    /// `true` if the server makes itself the only member of a new cluster, which keeps everything in its log.
+    pub forces_new_cluster: bool,
     /// `true` if a server without data joins a running cluster instead of forming a new one.
     pub joins: bool,
     /// A string that distinguishes this cluster from others with the same members.
@@ -74,6 +78,8 @@ impl ConsensusSettings {
             initial_cluster: vec![InitialMember::new(name.clone(), peers.clone())],
             name,
             data,
+            initial_cluster_error: None,
+            forces_new_cluster: false,
             joins: false,
             token: String::new(),
             listen_peers: peers,

@@ -13,6 +13,7 @@ mod node;
 mod operating;
 mod options;
 mod port;
+mod restarts;
 mod services;
 mod session;
 mod storage;

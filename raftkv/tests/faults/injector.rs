@@ -18,6 +18,7 @@ use tokio::time::{sleep, timeout};
 use tonic::metadata::MetadataValue;
 use tonic::Request;
 
+use crate::damaged_file;
 use crate::servers::{name, others, OnExit, Servers, System, SERVERS, SPARE, TIMEOUT};
 
 /// The number of faults between two calm periods. Each election restarts the time of all leases, so that none would
@@ -37,12 +38,13 @@ enum Fault {
     ClockJump,
     MoveLeader,
     WipeDisk,
+    DamageFile,
     ReplaceMember,
     AddMember,
 }
 
 impl Fault {
-    const ALL: [Self; 12] = [
+    const ALL: [Self; 13] = [
         Self::Kill,
         Self::KillAll,
         Self::Pause,
@@ -53,6 +55,7 @@ impl Fault {
         Self::ClockJump,
         Self::MoveLeader,
         Self::WipeDisk,
+        Self::DamageFile,
         Self::ReplaceMember,
         Self::AddMember,
     ];
@@ -62,6 +65,7 @@ impl Fault {
         match self {
             Self::Kill | Self::KillAll | Self::Pause | Self::FailWrites => true,
             Self::Isolate | Self::OneWayPartition | Self::PartialPartition => true,
+            Self::DamageFile => servers.system == System::Raftkv,
             Self::ClockJump => servers.clock.is_some(),
             Self::MoveLeader | Self::WipeDisk | Self::ReplaceMember | Self::AddMember => {
                 servers.system != System::ClusterFile
@@ -207,6 +211,13 @@ async fn inject(fault: Fault, server: usize, servers: &mut Servers, rng: &mut Rn
         Fault::WipeDisk => {
             restart_without_data(server, servers).await?;
             format!("lost its disk, refused to run, and {}", replace(server, servers, rng).await?)
+        }
+        Fault::DamageFile => {
+            let damage = damaged_file::restart_with_damage(server, servers, rng).await?;
+            match servers.process(server).status() {
+                None => format!("recovered from {damage}"),
+                Some(_) => format!("refused to run after {damage}, and {}", replace(server, servers, rng).await?),
+            }
         }
         Fault::ReplaceMember => replace(server, servers, rng).await?,
         Fault::AddMember => {

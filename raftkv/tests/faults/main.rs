@@ -15,6 +15,9 @@ mod certificates;
 mod clients;
 mod context;
 mod coredns;
+#[path = "../../../tests/damage/mod.rs"]
+mod damage;
+mod damaged_file;
 mod http;
 mod injector;
 mod kubernetes;

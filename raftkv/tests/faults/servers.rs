@@ -248,10 +248,15 @@ impl Servers {
         self.all[server].process = None;
     }
 
+    /// Returns the data directory of `server`.
+    pub fn data(&self, server: usize) -> PathBuf {
+        self.directory.join("data").join(name(server))
+    }
+
     /// Kills `server`, and deletes its data directory.
     pub fn wipe(&mut self, server: usize) -> Result<()> {
         self.kill(server);
-        let data = self.directory.join("data").join(name(server));
+        let data = self.data(server);
         fs::remove_dir_all(&data).with_context(|| format!("cannot remove {}", data.display()))
     }
 

@@ -12,7 +12,7 @@ use mpcal_runtime::MappingMacro;
 use raftkv::config;
 use raftkv::model::{Action, Command, Entry, Request, Snapshot};
 
-use super::operator::{file_settings, has, put, scenario};
+use super::operator::{file_settings, has, put, scenario, until};
 
 /// Writes the first `length` of three entries, with a snapshot after `compacted` of them. The last removes server 3.
 async fn write_released(length: usize, compacted: usize) -> Result<()> {
@@ -58,6 +58,8 @@ fn servers_with_different_snapshots_migrate_to_the_same_state() {
                 operator.start(node, file_settings(node, 3)).await;
             }
             let (first, second) = (operator.handle(1), operator.handle(2));
+            // The leader stores the quota in the background.
+            until(|| first.state_machine().load().store.quota > 0).await;
             first.run(put(["d", "e"][restart])).await?;
             second.read_barrier().await?;
             assert!(["a", "b", "c", "d"].into_iter().all(|key| has(&second, key)));

@@ -2,6 +2,7 @@
 
 mod migration;
 mod operator;
+mod recovery;
 mod stalls;
 
 use std::time::Duration;

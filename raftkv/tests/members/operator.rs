@@ -142,6 +142,10 @@ impl Operator {
         self.with(node, |state| state.exit.clone()).expect("a program has run")
     }
 
+    pub fn is_running(&self, node: usize) -> bool {
+        self.with(node, |state| state.is_running)
+    }
+
     pub fn handle(&self, node: usize) -> Handle {
         self.with(node, |state| state.handle.clone().unwrap_or_else(|| panic!("node {node} ended: {:?}", state.exit)))
     }

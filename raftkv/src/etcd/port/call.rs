@@ -95,6 +95,10 @@ impl<'c> Call<'c> {
         if self.requires_leader && service.handle.leader().is_none() {
             return Err(NO_LEADER.into());
         }
+
+        // An outdated store may have authentication disabled, so this precedes all access checks.
+        service.handle.parts.gate.pass().await.map_err(Status::unavailable)?;
+
         let is_learner = service.handle.is_learner();
         match (&self.method.handler, input) {
             (Handler::Single(prepare), Input::One(request)) => {

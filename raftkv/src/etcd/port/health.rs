@@ -4,6 +4,7 @@
 
 use std::fmt::Write;
 
+use futures_util::future::join_all;
 use futures_util::{stream, StreamExt};
 use hyper::{Response, StatusCode};
 use serde_json::json;
@@ -41,6 +42,8 @@ impl Check {
     }
 
     async fn run(self, service: &EtcdService) -> Result<(), String> {
+        service.handle.parts.gate.pass().await?;
+
         let is_corrupt = || service.alarms().iter().any(|alarm| alarm.alarm() == AlarmType::Corrupt);
         let read = match self {
             Self::DataCorruption if is_corrupt() => return Err("alarm activated: CORRUPT".to_owned()),
@@ -91,8 +94,9 @@ pub(super) async fn probe(service: &EtcdService, path: &str, query: &str) -> Opt
         _ => std::slice::from_ref(checks.iter().find(|check| rest.strip_prefix('/') == Some(check.name()))?),
     };
     let (mut report, mut has_failed) = (String::new(), false);
-    for check in checks.iter().filter(|check| !has_parameter(query, "exclude", check.name())) {
-        let verdict = check.run(service).await;
+    let checks = checks.iter().filter(|check| !has_parameter(query, "exclude", check.name()));
+    let verdicts = join_all(checks.clone().map(|check| check.run(service))).await;
+    for (check, verdict) in checks.zip(verdicts) {
         has_failed |= verdict.is_err();
         let _ = match verdict {
             Ok(()) => writeln!(report, "[+]{} ok", check.name()),
@@ -107,8 +111,8 @@ pub(super) async fn probe(service: &EtcdService, path: &str, query: &str) -> Opt
     })
 }
 
-/// Returns the status of the server, or of the service that `request` names. As in etcd, a running server is serving,
-/// with or without a leader.
+/// Returns the status of the server, or of the service that `request` names. As in etcd, that does not depend on a leader.
+/// Like any call, a check fails until the server has recovered.
 fn serving_status(request: &HealthCheckRequest) -> ServingStatus {
     let mut services = methods::METHODS.iter().filter_map(|method| method.name.split('/').next());
     match request.service.is_empty() || services.any(|service| service == request.service) {
