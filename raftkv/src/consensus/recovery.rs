@@ -109,11 +109,13 @@ impl RecoveryGate {
         }
 
         let opened_within = |limit| Box::pin(host::timeout(limit, self.opened()));
-        let mut outcome = opened_within(self.timeout).await;
-        if outcome.is_err() && self.leader.load() != NOBODY {
-            outcome = opened_within(COMMAND_TIMEOUT - self.timeout).await;
+        let outcome = opened_within(self.timeout).await;
+        if outcome.is_ok() || self.leader.load() == NOBODY {
+            return outcome.map_err(|_| &*self.reason);
         }
-        outcome.map_err(|_| &*self.reason)
+
+        let outcome = opened_within(COMMAND_TIMEOUT - self.timeout).await;
+        outcome.map_err(|_| "this member is still catching up with the leader's log")
     }
 
     /// Opens the gate as soon as the `published` state of the server with the given identity is current.
