@@ -40,8 +40,8 @@ impl Error {
         }
 
         Self::new(format!(
-            "cannot open {path}: {error}. If data is lost, restore every node from one backup; or, if the model \
-             tolerates a lost disk, move {path}* away to start this node from its initial values"
+            "cannot open {path}: {error}. Only if a file is lost or corrupt, move {path} and {path}.* away, and then \
+             restore every node from one backup; a model that tolerates a lost disk needs no backup"
         ))
     }
 

@@ -184,11 +184,18 @@ impl Catalog {
         append: impl FnOnce(&[Entry]) -> T,
     ) -> io::Result<T> {
         let mut names = self.names.lock();
-        let content = names.unclaimed.remove(name).unwrap_or_default();
+        let content = names.unclaimed.get(name).cloned().unwrap_or_default();
+        let writes = content.intended().filter(|_| is_committed).map_or(Vec::new(), |(_, writes)| writes);
+
+        // A failed read must leave the intention pending, with none of its writes applied.
+        for (target, _) in &writes {
+            names.unclaimed.get_mut(*target).map_or(Ok(()), |known| Arc::make_mut(known).load())?;
+        }
+        names.unclaimed.remove(name);
+
         let mut entries = vec![Entry::whole(&name.into(), &())];
-        for (name, change) in content.intended().filter(|_| is_committed).map_or(Vec::new(), |(_, entries)| entries) {
+        for (name, change) in writes {
             let known = Arc::make_mut(names.unclaimed.entry(name.to_owned()).or_default());
-            known.load()?;
             let fits = known.add(change);
             fits.ok_or_else(|| {
                 io::Error::new(

@@ -2,7 +2,7 @@
 //!
 //! Recovery would otherwise hold the whole history of a large value in memory, which can be several times its size.
 
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -13,27 +13,34 @@ use super::read::damaged;
 use super::record::crc32;
 use crate::host::{Access, Disk, DiskFile};
 
+type Reader = BufReader<Box<dyn DiskFile>>;
+
 /// An open file of a log. It stays readable after recovery or a compaction has replaced it.
 #[derive(Debug)]
 pub(super) struct SourceFile {
     path: PathBuf,
-    /// The reader and its offset.
-    reader: Mutex<(BufReader<Box<dyn DiskFile>>, u64)>,
+    /// The reader and its offset, which is unknown after an error.
+    reader: Mutex<(Reader, Option<u64>)>,
 }
 
 impl SourceFile {
     pub(super) fn open(disk: &dyn Disk, path: &Path) -> io::Result<Arc<Self>> {
         let file = disk.open(path, Access::Read).map_err(with_path(path))?;
-        Ok(Arc::new(Self { path: path.to_owned(), reader: Mutex::new((BufReader::new(file), 0)) }))
+        Ok(Arc::new(Self { path: path.to_owned(), reader: Mutex::new((BufReader::new(file), Some(0))) }))
     }
 
     fn read_at(&self, start: u64, bytes: &mut [u8]) -> io::Result<()> {
         let (reader, offset) = &mut *self.reader.lock();
 
         // A relative seek keeps the buffer, which usually holds the next change.
-        reader.seek_relative(start.wrapping_sub(*offset).cast_signed())?;
-        *offset = start + bytes.len() as u64;
-        reader.read_exact(bytes)
+        match offset.take() {
+            Some(offset) => reader.seek_relative(start.wrapping_sub(offset).cast_signed())?,
+            None => _ = reader.seek(SeekFrom::Start(start))?,
+        }
+        reader.read_exact(bytes)?;
+
+        *offset = Some(start + bytes.len() as u64);
+        Ok(())
     }
 }
 
