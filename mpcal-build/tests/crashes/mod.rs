@@ -104,7 +104,10 @@ fn a_held_answer_is_lost() {
 
 #[test]
 fn a_crash_is_not_forced_and_hides_no_deadlock() {
-    Project::new(&[("m.tla", STUCK)]).expect("verify --crashes 1 m.tla", 1, "deadlock");
+    // The deadlock is also reachable after an early crash, so the counterexample must have none.
+    let (code, output) = Project::new(&[("m.tla", STUCK)]).run("verify --crashes 1 m.tla");
+    assert!(code == Some(1) && output.contains("deadlock") && !output.contains("NodeCrash"), "{output}");
+
     project(STUCK, "PROPERTY Recovers").expect("verify --crashes 1 m.tla", 1, "Recovers is violated");
 }
 
