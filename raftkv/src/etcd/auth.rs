@@ -24,7 +24,7 @@ use std::sync::{Arc, OnceLock};
 use hyper::header::HeaderValue;
 use mpcal_runtime::resource::Secret;
 use mpcal_runtime::value::{Seq, Str};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
@@ -108,13 +108,22 @@ pub(super) struct Caller {
     is_accepted: OnceLock<()>,
     /// Set once the call is a running stream.
     is_established: OnceLock<()>,
+    /// The incarnation of the user at the last check. A running stream stays bound to it.
+    incarnation: Mutex<Option<u64>>,
     address: IpAddr,
 }
 
 impl Caller {
     pub(super) fn new(token: Option<HeaderValue>, certificate: Certificate, address: IpAddr) -> Self {
         let token = token.filter(|token| !token.is_empty());
-        Self { token, certificate, address, is_accepted: OnceLock::new(), is_established: OnceLock::new() }
+        Self {
+            token,
+            certificate,
+            address,
+            is_accepted: OnceLock::new(),
+            is_established: OnceLock::new(),
+            incarnation: Mutex::default(),
+        }
     }
 
     /// Returns the same credentials, which have yet to be accepted.
@@ -122,11 +131,9 @@ impl Caller {
         Self::new(self.token.clone(), self.certificate.clone(), self.address)
     }
 
-    /// Marks an authorized call as a running stream, which outlives its user's password but not the user's permissions.
+    /// Marks an authorized call as a running stream, which outlives a password, but not its user or its permissions.
     pub(super) fn establish_stream(&self) {
-        if self.is_accepted.get().is_some() {
-            self.is_established.get_or_init(|| ());
-        }
+        self.is_established.get_or_init(|| ());
     }
 }
 
@@ -293,13 +300,24 @@ impl EtcdService {
 
     /// Returns the user that the caller's token names, or else the user that its certificate names.
     fn user<'p>(&self, policy: &'p Policy, caller: &Caller) -> Result<(&'p str, &'p User), EtcdError> {
-        let find = |name: &str| policy.users.get_key_value(name).map(|(name, user)| (name.as_str(), user));
-        match self.claims(caller, &Secret::new(policy.token_key))? {
-            Some(claims) => find(&claims.user)
-                .filter(|(_, user)| user.stamp == claims.stamp || caller.is_established.get().is_some())
-                .ok_or(INVALID_TOKEN),
-            None => find(caller.certificate.user.as_ref().ok_or(USER_EMPTY)?).ok_or(PERMISSION_DENIED),
+        let claims = self.claims(caller, &Secret::new(policy.token_key))?;
+        let (name, denial) = match &claims {
+            Some(claims) => (claims.user.as_str(), INVALID_TOKEN),
+            None => (caller.certificate.user.as_deref().ok_or(USER_EMPTY)?, PERMISSION_DENIED),
+        };
+        let Some((name, user)) = policy.users.get_key_value(name) else { return Err(denial) };
+
+        let mut incarnation = caller.incarnation.lock();
+        let is_valid = match *incarnation {
+            Some(bound) if caller.is_established.get().is_some() => bound == user.incarnation(),
+            Some(_) | None => claims.is_none_or(|claims| claims.stamp == user.stamp),
+        };
+        if !is_valid {
+            return Err(denial);
         }
+
+        *incarnation = Some(user.incarnation());
+        Ok((name.as_str(), user))
     }
 
     /// Verifies the caller's token, if it has one.

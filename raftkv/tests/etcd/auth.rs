@@ -191,6 +191,32 @@ async fn a_watch_needs_its_permission_for_as_long_as_it_runs() {
 }
 
 #[tokio::test]
+async fn an_idle_watch_does_not_pass_to_a_new_user_of_the_same_name() {
+    let node = Node::start(&[]).await;
+    let root = Gateway::new(node.port).enable_auth().await;
+    root.add_user("app").await;
+    root.grant("app", "READ", "a", "").await;
+
+    for changes in ["delete add grant", "delete add grant changepw", "changepw delete add grant changepw"] {
+        let create = WatchCreateRequest { key: "a".into(), ..Default::default() };
+        let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+        let mut request = tonic::Request::new(stream::iter([create]).chain(stream::pending()));
+        request.metadata_mut().insert("token", root.login("app", "app").await.unwrap().token.parse().unwrap());
+        let mut responses = WatchClient::new(channel(node.port)).watch(request).await.unwrap().into_inner();
+        assert!(!responses.message().await.unwrap().unwrap().canceled);
+
+        for change in changes.split(' ') {
+            let fields = json!({ "name": "app", "password": "app", "user": "app", "role": "app" });
+            root.call(&format!("auth/user/{change}"), fields).await.unwrap();
+        }
+        root.call("kv/put", keys("a", "")).await.unwrap();
+
+        let response = responses.message().await.unwrap().unwrap();
+        assert!(response.events.is_empty() && response.cancel_reason.ends_with(INVALID_TOKEN), "{changes}");
+    }
+}
+
+#[tokio::test]
 async fn a_watch_outlives_its_token_but_does_not_revive_it() {
     let node = Node::start(&[("auth-token-ttl", "2")]).await;
     let old = Gateway::new(node.port).enable_auth().await;

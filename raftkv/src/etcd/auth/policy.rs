@@ -10,6 +10,8 @@ use crate::store::{blob, KeyRange};
 pub(super) const ROOT: &str = "root";
 /// The first byte of an encoded policy: the version of its format.
 const FORMAT: u8 = 1;
+/// The amount that a new password adds to a user's stamp. It exceeds any revision of the policy.
+const STAMP_STEP: u64 = 1 << 40;
 
 /// The users and roles of a cluster.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -29,7 +31,8 @@ pub(super) struct Policy {
 pub(super) struct User {
     /// The bcrypt hash of the password, or `None` if the user can authenticate only with a certificate.
     pub password: Option<String>,
-    /// The policy's revision when the password was set. Tokens carry it, so a new password invalidates them.
+    /// The [incarnation](Self::incarnation), plus `STAMP_STEP` for each new password. Tokens carry it, so a new password
+    /// invalidates them.
     pub stamp: u64,
     pub roles: BTreeSet<String>,
     /// The keys that the roles allow reading, as computed by `Policy::decode`.
@@ -73,6 +76,18 @@ impl Policy {
 }
 
 impl User {
+    /// Returns the policy's revision when the user was added, which distinguishes it from deleted users of its name.
+    ///
+    /// A member of commit 13e1d832 also starts a new incarnation when it changes the password.
+    pub(super) fn incarnation(&self) -> u64 {
+        self.stamp % STAMP_STEP
+    }
+
+    /// Gives the user a stamp that no token has. If the stamps run out, a new incarnation starts at `revision`.
+    pub(super) fn invalidate_tokens(&mut self, revision: u64) {
+        self.stamp = self.stamp.checked_add(STAMP_STEP).unwrap_or(revision);
+    }
+
     pub(super) fn is_root(&self) -> bool {
         self.roles.contains(ROOT)
     }

@@ -156,7 +156,7 @@ impl auth_server::Auth for EtcdService {
                 let user = policy.users.get_mut(&request.name).ok_or(USER_NOT_FOUND)?;
                 // A user that was added without a password stays without one.
                 user.password = user.password.as_ref().map(|_| hash.clone());
-                user.stamp = policy.revision;
+                user.invalidate_tokens(policy.revision);
                 Ok(())
             })
             .await?;
