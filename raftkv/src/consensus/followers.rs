@@ -219,6 +219,41 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_member_that_keeps_falling_behind_is_reported_once_a_minute() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        // With a single dispatcher, another test's thread could disable the warning's call site for all threads.
+        let _second = tracing::Dispatch::new(tracing_subscriber::registry());
+        let _guard = tracing::subscriber::set_default(subscriber);
+        let count = |reason: &str| {
+            let text = std::fs::read_to_string(&log).unwrap();
+            text.matches(&format!("member 2 keeps falling behind: {reason}")).count()
+        };
+
+        let followers = sending();
+        assert!(retains(&followers, 100));
+        assert_eq!(count(""), 0);
+
+        for expected in [0, 1, 1, 2] {
+            host::sleep(WARNING_INTERVAL / 2).await;
+            followers.observe(&response(1, false, 0));
+            assert!(retains(&followers, 100));
+            assert_eq!(count("it has not caught up"), expected);
+        }
+
+        for (delay, expected) in [(RELAPSE_TIME, 0), (RELAPSE_TIME / 2, 1)] {
+            followers.observe(&response(1, true, 1));
+            assert!(!retains(&followers, 100));
+            host::sleep(delay).await;
+            assert!(followers.admit_snapshot(2, 1, 1, false));
+            assert_eq!(count("it needs another snapshot"), expected);
+        }
+
+        assert!(!retains(&sending(), MIN_RETAINED_BYTES));
+        assert_eq!(count("the log that is retained for it has exceeded 256 MiB"), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_snapshot_is_repeated_only_after_it_had_time_to_arrive() {
         let followers = Followers::default();
         for (delay, is_sending, is_admitted) in
