@@ -36,7 +36,7 @@ enum StatusRoute {
 
 /// Installs the global subscriber. The options must have been validated by their conversion to settings.
 pub(crate) fn init(options: &Options) -> Result<()> {
-    let is_json = options.text("log-format").map_or(options.text("logger") == Some("zap"), |format| format == "json");
+    let is_json = options.text("log-format") == Some("json");
     let outputs = options.text("log-outputs").or(options.text("log-output")).unwrap_or("default");
     let outputs: Vec<_> = outputs.split(',').map(str::trim).collect();
     let rotation = Rotation::from_options(options)?;

@@ -10,8 +10,8 @@ pub use self::api::{ApiSettings, ClientListener};
 pub use self::consensus::{ConsensusSettings, InitialMember};
 pub(crate) use self::exposure::is_loopback;
 pub use self::storage::{AutoCompaction, StorageSettings};
-pub use self::tls::ClientTls;
 pub(crate) use self::tls::EtcdProfile;
+pub use self::tls::{outgoing_tls, ClientTls};
 
 /// The settings of one server.
 #[derive(Clone)]

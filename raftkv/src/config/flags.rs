@@ -226,7 +226,6 @@ impl Options {
         api.bcrypt_cost = self.number("bcrypt-cost", 4..=31)?.unwrap_or(api.bcrypt_cost);
         self.parse("log-level", |text| choice(text, ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]))?;
         self.parse("log-format", |text| choice(text, ["console", "json"]))?;
-        self.parse("logger", |text| choice(text, ["zap", "capnslog"]))?;
         self.is_on("debug")?;
         Ok(())
     }
@@ -260,6 +259,11 @@ impl Options {
             }
             _ => bail!("TLS for clients needs both --cert-file and --key-file"),
         };
+
+        // The log is not set up yet.
+        for warning in tls.warnings() {
+            self.notice(warning);
+        }
         Ok(Some(if names_users { tls.with_common_name_as_user() } else { tls }))
     }
 

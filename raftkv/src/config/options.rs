@@ -98,7 +98,6 @@ const OPTIONS: &[OptionSpec] = &[
     option(Always, "log-outputs", "OUTPUTS", "Where to log: stderr, stdout or files, with commas [default: stderr]"),
     option(Always, "enable-log-rotation", "BOOL", "Rotate the files in --log-outputs"),
     option(Always, "log-rotation-config-json", "JSON", "The keys maxsize (MiB), maxage (days), maxbackups and compress"),
-    option(Always, "logger", "zap|capnslog", "With zap, the default of --log-format is json"),
     option(Always, "log-output", "OUTPUTS", "An older name of --log-outputs"),
     option(Always, "debug", "BOOL", "An older form of --log-level debug"),
 
@@ -113,6 +112,7 @@ const OPTIONS: &[OptionSpec] = &[
     option(Ignored, "initial-election-tick-advance", "BOOL", "raftkv always waits for one election timeout"),
     option(Ignored, "warning-apply-duration", "DURATION", "raftkv does not log slow requests"),
     option(Ignored, "warning-unary-request-duration", "DURATION", "raftkv does not log slow requests"),
+    option(Ignored, "logger", "NAME", "--log-format selects the format of the log"),
     option(Ignored, "log-package-levels", "LEVELS", "RUST_LOG sets the levels of raftkv's modules"),
     option(Ignored, "initial-corrupt-check", "BOOL", NO_HASH_CHECK),
     option(Only(&["InitialCorruptCheck=true", "InitialCorruptCheck=false"]), "feature-gates", "GATES", NO_HASH_CHECK),

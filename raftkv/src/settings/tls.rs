@@ -4,6 +4,7 @@
 
 mod ecdsa;
 mod leaf;
+mod marking;
 mod profile;
 mod verifier;
 
@@ -17,15 +18,17 @@ use anyhow::{ensure, Context, Result};
 use mpcal_runtime::host::{self, Stream};
 use mpcal_runtime::resource::TlsProfile;
 use parking_lot::Mutex;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{CertificateError, ServerConfig};
+use rustls::{CertificateError, ClientConfig, ServerConfig};
 use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 
 use self::leaf::Leaf;
+use self::marking::Marking;
 pub(crate) use self::profile::EtcdProfile;
 use self::verifier::Verifier;
 use crate::throttle::Throttle;
@@ -64,7 +67,9 @@ impl ClientTls {
     /// # Errors
     /// Fails if a file cannot be read or is invalid, or if the key does not belong to the certificate.
     pub fn from_files(certificate: &Path, key: &Path, authority: Option<&Path>) -> Result<Self> {
-        Self::with_profile(certificate, key, authority, EtcdProfile::default())
+        let tls = Self::with_profile(certificate, key, authority, EtcdProfile::default())?;
+        tls.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+        Ok(tls)
     }
 
     pub(crate) fn with_profile(
@@ -91,6 +96,11 @@ impl ClientTls {
         Self { names_users: true, ..self }
     }
 
+    /// Returns the warnings about the trusted certificates.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.files.warnings(&self.loaded.lock().contents)
+    }
+
     pub(super) fn verifies_clients(&self) -> bool {
         self.files.authority.is_some()
     }
@@ -114,6 +124,7 @@ impl ClientTls {
                 CertificateError::NotValidYet => "its certificate is not valid yet".into(),
                 CertificateError::InvalidPurpose => "its certificate lacks the extended key usage clientAuth".into(),
                 CertificateError::UnknownIssuer => "its certificate's authority is not in --trusted-ca-file".into(),
+                CertificateError::Other(cause) => format!("its certificate is invalid: {cause}"),
                 other => format!("its certificate is invalid: {other}"),
             },
             other => other.to_string(),
@@ -138,6 +149,7 @@ impl ClientTls {
             loaded.contents = contents;
             loaded.acceptor = self.files.parse(&loaded.contents)?;
             tracing::info!("reloaded the TLS certificate {}", self.files.certificate.display());
+            self.files.warnings(&loaded.contents).iter().for_each(|warning| tracing::warn!("{warning}"));
         }
         Ok(())
     }
@@ -145,9 +157,19 @@ impl ClientTls {
 
 impl Files {
     fn read(&self) -> Result<[Vec<u8>; 3]> {
-        let read = |path: &Path| fs::read(path).with_context(|| format!("cannot read {}", path.display()));
         let authority = self.authority.as_deref().map(read).transpose()?;
         Ok([read(&self.certificate)?, read(&self.key)?, authority.unwrap_or_default()])
+    }
+
+    fn warnings(&self, [_, _, authority]: &[Vec<u8>; 3]) -> Vec<String> {
+        let Some(path) = &self.authority else { return Vec::new() };
+        let mut warnings = Vec::new();
+        for (index, certificate) in CertificateDer::pem_slice_iter(authority).flatten().enumerate() {
+            if let Some(warning) = Marking::of(&certificate).warning() {
+                warnings.push(format!("certificate {} in {} {warning}", index + 1, path.display()));
+            }
+        }
+        warnings
     }
 
     fn parse(&self, [certificate, key, authority]: &[Vec<u8>; 3]) -> Result<TlsAcceptor> {
@@ -159,22 +181,61 @@ impl Files {
             }
             None => WebPkiClientVerifier::no_client_auth(),
         };
-        let (chain, key_path) = (certificates(certificate, &self.certificate)?, self.key.display());
-        let key = PrivateKeyDer::from_pem_slice(key)
-            .with_context(|| format!("{key_path} has no unencrypted private key in PEM format"))?;
-
-        // rustls parses the leaf to compare it with the key.
-        let mut identity = CertifiedKey::from_der(vec![Leaf::new(&chain[0]).normalized], key, &provider)
-            .with_context(|| format!("cannot use the key {key_path} with {}", self.certificate.display()))?;
-        identity.cert = chain;
+        let identity = identity(certificate, &self.certificate, key, &self.key, &provider)?;
 
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
             .with_client_cert_verifier(clients)
-            .with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
+            .with_cert_resolver(identity);
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Arc::new(config).into())
     }
+}
+
+/// Returns the configuration with which the `raftkv` program connects to an etcd, presenting the certificate and key in
+/// `own`. It exposes rustls's types, so it is not stable.
+///
+/// # Errors
+/// Fails if a file cannot be read or is invalid, or if the key does not belong to the certificate.
+#[doc(hidden)]
+pub fn outgoing_tls(authority: &Path, own: Option<(&Path, &Path)>) -> Result<ClientConfig> {
+    let profile = EtcdProfile::default();
+    let provider = profile.provider();
+    let trusted = certificates(&read(authority)?, authority)?;
+    let (_, servers) =
+        profile.verifiers(trusted).with_context(|| format!("{} has an invalid certificate", authority.display()))?;
+
+    let builder = ClientConfig::builder_with_provider(provider.clone())
+        .with_safe_default_protocol_versions()?
+        .dangerous()
+        .with_custom_certificate_verifier(servers);
+    let Some((certificate, key)) = own else { return Ok(builder.with_no_client_auth()) };
+
+    let identity = identity(&read(certificate)?, certificate, &read(key)?, key, &provider)?;
+    Ok(builder.with_client_cert_resolver(identity))
+}
+
+/// Parses a certificate chain and its private key. The paths are for error messages.
+fn identity(
+    chain: &[u8],
+    chain_path: &Path,
+    key: &[u8],
+    key_path: &Path,
+    provider: &CryptoProvider,
+) -> Result<Arc<SingleCertAndKey>> {
+    let chain = certificates(chain, chain_path)?;
+    let key = PrivateKeyDer::from_pem_slice(key)
+        .with_context(|| format!("{} has no unencrypted private key in PEM format", key_path.display()))?;
+
+    // rustls parses the leaf to compare it with the key.
+    let mut identity = CertifiedKey::from_der(vec![Leaf::new(&chain[0]).normalized], key, provider)
+        .with_context(|| format!("cannot use the key {} with {}", key_path.display(), chain_path.display()))?;
+    identity.cert = chain;
+    Ok(Arc::new(identity.into()))
+}
+
+fn read(path: &Path) -> Result<Vec<u8>> {
+    fs::read(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
 fn certificates(pem: &[u8], path: &Path) -> Result<Vec<CertificateDer<'static>>> {

@@ -1,7 +1,7 @@
 //! The connection to the etcd from which `raftkv snapshot import` reads, with TLS and a user.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,9 +13,8 @@ use raftkv::etcd::api::auth_client::AuthClient;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
 use raftkv::etcd::api::AuthenticateRequest;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use raftkv::settings::outgoing_tls;
+use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::service::interceptor::InterceptedService;
@@ -62,20 +61,8 @@ impl Arguments {
             return Ok(None);
         }
         let Some(authority) = &self.cacert else { bail!("an https URL needs --cacert") };
-        let mut roots = RootCertStore::empty();
-        for root in certificates(authority)? {
-            roots.add(root).with_context(|| format!("invalid certificate in {}", authority.display()))?;
-        }
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
-        let mut config = match self.cert.as_ref().zip(self.key.as_ref()) {
-            Some((certificate, key)) => {
-                let context = || format!("cannot use the private key {}", key.display());
-                let private = PrivateKeyDer::from_pem_file(key).with_context(context)?;
-                builder.with_client_auth_cert(certificates(certificate)?, private).with_context(context)?
-            }
-            None => builder.with_no_client_auth(),
-        };
+
+        let mut config = outgoing_tls(authority, self.cert.as_deref().zip(self.key.as_deref()))?;
         config.alpn_protocols = vec![b"h2".to_vec()];
         Ok(Some(Arc::new(config).into()))
     }
@@ -86,13 +73,6 @@ impl Arguments {
         let (name, password) = pair.context("--user needs a password: add --password or set ETCDCTL_PASSWORD")?;
         Ok(Some(AuthenticateRequest { name: name.to_owned(), password: password.to_owned() }))
     }
-}
-
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>> {
-    let all: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path).and_then(Iterator::collect);
-    let all = all.with_context(|| format!("cannot read {}", path.display()))?;
-    ensure!(!all.is_empty(), "{} contains no certificate in PEM format", path.display());
-    Ok(all)
 }
 
 /// A connection to an etcd.

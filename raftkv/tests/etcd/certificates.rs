@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::cluster::{text, Cluster};
+use crate::cluster::{raftkv, text, Cluster};
 use crate::operating::{configure, wait_for_log};
 
 const P256: &str = "ec -pkeyopt ec_paramgen_curve:P-256";
@@ -58,7 +58,6 @@ async fn clients_are_accepted_and_refused_as_in_etcd() {
         ("pinned", P256, "unknown", "", "", true),
         ("pinned-expired", P256, "unknown", "", "-days -1", false),
         ("pinned-server", P256, "unknown", server_only, "", false),
-        ("bypinned", P256, "pinned-server", "", "", false),
         ("trusted-namesake", P256, "", authority, "", false),
         ("bynamesake", P256, "trusted-namesake", "", "-sha512", false),
         ("byleaf", P256, "version1", "", "", false),
@@ -83,6 +82,61 @@ async fn clients_are_accepted_and_refused_as_in_etcd() {
     wait_for_log(&cluster, 0, "the client at 127.0.0.1 has failed: its certificate has expired").await;
 }
 
+#[tokio::test]
+async fn a_trusted_certificate_issues_others_unless_it_is_marked_otherwise() {
+    let mut cluster = Cluster::stopped();
+    let long_serial = format!("-set_serial 0x{}", "11".repeat(30));
+    let cases = [
+        ("unmarked", "keyUsage=keyCertSign", "", true),
+        ("malformed", "basicConstraints=DER:30:01:01", "", false),
+        ("version1", "", "", true),
+        ("client", "basicConstraints=CA:FALSE", "", false),
+        ("oddclient", "basicConstraints=critical,CA:FALSE", long_serial.as_str(), false),
+        ("oddauthority", "basicConstraints=CA:TRUE,pathlen:300", long_serial.as_str(), true),
+    ];
+    for (name, extensions, flags, _) in cases {
+        issue(&cluster, name, P256, "", extensions, flags);
+        issue(&cluster, &format!("root-{name}"), P256, name, "", "");
+        shell(&cluster, &format!("cat {name}.crt >> roots"));
+    }
+    configure(&cluster, 0, "cert-file = 'client.crt'\nkey-file = 'client.key'\ntrusted-ca-file = 'roots'");
+    cluster.run(0);
+
+    assert!(is_served(&cluster, "-cert client.crt -key client.key"));
+    for (name, _, _, may_issue) in cases {
+        assert_eq!(is_served(&cluster, &format!("-cert root-{name}.crt -key root-{name}.key")), may_issue, "{name}");
+    }
+
+    let log = wait_for_log(&cluster, 0, "its issuer is in --trusted-ca-file, but is marked CA:FALSE").await;
+    assert!(!log.contains("is not in --trusted-ca-file"), "{log}");
+    assert_eq!(log.matches("roots has no basic constraints").count(), 2, "{log}");
+    assert_eq!(log.matches("roots has malformed extensions").count(), 1, "{log}");
+}
+
+#[test]
+fn an_import_accepts_the_certificates_that_a_server_accepts() {
+    let mut cluster = Cluster::stopped();
+    issue(&cluster, "own", P521, "", "basicConstraints=CA:TRUE\nsubjectAltName=IP:127.0.0.1", "");
+    issue(&cluster, "version1", P256, "own", "", "-sha512");
+    configure(&cluster, 0, "cert-file = 'own.crt'\nkey-file = 'own.key'\ntrusted-ca-file = 'own.crt'");
+    cluster.run_all();
+    cluster.leader();
+
+    for (host, authority, error) in [
+        ("127.0.0.1", "version1.crt", Some("UnknownIssuer")),
+        ("localhost", "own.crt", Some("not valid for name")),
+        ("127.0.0.1", "own.crt", None),
+    ] {
+        let mut import = Command::new(raftkv());
+        import.args(["snapshot", "import", "backup", "--from", &format!("https://{host}:{}", cluster.etcd[0])]);
+        import.args(["--cacert", authority, "--cert", "version1.crt", "--key", "version1.key"]);
+        let output = text(&import.current_dir(cluster.path("")).output().unwrap());
+
+        assert_eq!(cluster.path("backup").exists(), error.is_none(), "{output}");
+        assert!(error.is_none_or(|error| output.contains(error)), "{output}");
+    }
+}
+
 #[test]
 fn versions_and_cipher_suites_can_be_restricted() {
     let mut cluster = Cluster::stopped();
@@ -101,7 +155,7 @@ fn versions_and_cipher_suites_can_be_restricted() {
 }
 
 #[tokio::test]
-async fn members_follow_the_same_rules() {
+async fn members_accept_a_self_signed_authority_and_restrict_versions() {
     let mut cluster = Cluster::stopped();
     issue(&cluster, "own", P256, "", "basicConstraints=CA:TRUE\nsubjectAltName=DNS:kv", "");
     let tls = "[tls]\nauthority = 'own.crt'\ncertificate = 'own.crt'\nkey = 'own.key'\nname = 'kv'\n";

@@ -75,6 +75,22 @@ async fn failed_logins_and_changes_of_users_are_logged() {
     wait_for_log(&cluster, 1, r#"add read permission on ["a", "b") for role "app""#).await;
 }
 
+#[tokio::test]
+async fn the_options_that_13e1d832_ignored_leave_the_log_plain() {
+    let mut cluster = Cluster::stopped();
+    for options in [
+        "logger = 'zap'\nlog-outputs = 'stderr'",
+        "logger = 'other'\nlog-outputs = 'default'\nlog-format = 'console'",
+        "logger = 'capnslog'\ntls-min-version = 'TLS1.2'\ntls-max-version = 'TLS1.3'\nforce-new-cluster = false",
+    ] {
+        configure(&cluster, 0, options);
+        cluster.run(0);
+
+        let log = wait_for_log(&cluster, 0, "`logger` in [options] has no effect").await;
+        assert!(log.lines().any(|line| line.starts_with("server 1 is ready")), "{log}");
+    }
+}
+
 #[test]
 fn the_log_can_be_json_in_a_rotated_file() {
     let mut cluster = Cluster::stopped();

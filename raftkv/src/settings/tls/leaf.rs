@@ -15,7 +15,7 @@ use x509_cert::Version;
 
 /// The tags of two optional fields of a certificate (RFC 5280, section 4.1).
 const VERSION: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(0) };
-const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
+pub(super) const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
 
 /// The first certificate of a chain.
 #[derive(Debug)]

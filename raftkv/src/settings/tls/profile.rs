@@ -1,4 +1,4 @@
-//! The versions, cipher suites and certificate rules that a server uses for both its clients and its peers.
+//! The versions and cipher suites of all TLS connections, and the certificate rules for members and for an import.
 
 use std::io;
 use std::sync::Arc;

@@ -12,18 +12,23 @@ use rustls::{
     SignatureScheme,
 };
 use webpki::{EndEntityCert, KeyUsage};
-use x509_cert::der::Decode;
-use x509_cert::ext::pkix::BasicConstraints;
-use x509_cert::{Certificate, Version};
 
 use super::ecdsa::ALGORITHMS;
 use super::leaf::{Leaf, OriginalSignature};
+use super::marking::Marking;
+
+/// The error for a chain that leads to a trusted certificate that may not issue others.
+#[derive(Debug, thiserror::Error)]
+#[error("its issuer is in --trusted-ca-file, but is marked CA:FALSE or malformed: reissue the issuer with CA:TRUE")]
+struct NotAnAuthority;
 
 /// A verifier that accepts the trusted certificates themselves, and the chains that lead to one.
 #[derive(Debug)]
 pub(super) struct Verifier {
     trusted: Vec<CertificateDer<'static>>,
     issuers: Vec<TrustAnchor<'static>>,
+    /// The trusted certificates that may not issue others. They serve only to explain a refusal.
+    non_issuers: Vec<TrustAnchor<'static>>,
     subjects: Vec<DistinguishedName>,
 }
 
@@ -33,14 +38,16 @@ impl Verifier {
         for certificate in &trusted {
             roots.add(certificate.clone())?;
         }
-        Ok(Self { trusted, subjects: roots.subjects(), issuers: roots.roots })
+        Ok(Self { trusted, subjects: roots.subjects(), issuers: roots.roots, non_issuers: Vec::new() })
     }
 
-    /// Returns a verifier for which only authorities issue certificates. A client whose own certificate is trusted could
-    /// otherwise name itself `root`.
+    /// Returns a verifier that respects each trusted certificate's [`Marking`]. A client whose own certificate is trusted
+    /// could otherwise name itself `root`.
     pub(super) fn for_users(trusted: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
-        let authorities = trusted.iter().filter(|certificate| !is_leaf_only(certificate)).cloned().collect();
-        Ok(Self { issuers: Self::new(authorities)?.issuers, ..Self::new(trusted)? })
+        let (authorities, others) = trusted.iter().cloned().partition(|trusted| Marking::of(trusted).may_issue());
+        let issuers = Self::new(authorities)?.issuers;
+        let non_issuers = Self::new(others)?.issuers;
+        Ok(Self { issuers, non_issuers, ..Self::new(trusted)? })
     }
 
     fn verify(
@@ -64,21 +71,20 @@ impl Verifier {
                 ALGORITHMS.all.iter().map(|&algorithm| OriginalSignature { leaf: &leaf, algorithm }).collect();
             let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
                 algorithms.iter().map(|algorithm| algorithm as _).collect();
-            parsed
-                .verify_for_usage(&algorithms, &self.issuers, intermediates, now, usage, None, None)
-                .map_err(fault)?;
+            let find_chain = |anchors: &[TrustAnchor<'_>]| {
+                parsed.verify_for_usage(&algorithms, anchors, intermediates, now, usage, None, None).map(drop)
+            };
+
+            match find_chain(&self.issuers) {
+                Ok(()) => {}
+                Err(_) if find_chain(&self.non_issuers).is_ok() => {
+                    return Err(CertificateError::Other(OtherError(Arc::new(NotAnAuthority))));
+                }
+                Err(error) => return Err(fault(error)),
+            }
         }
         Ok(leaf)
     }
-}
-
-/// Returns `true` if `certificate` has version 3 and is not marked as an authority.
-fn is_leaf_only(certificate: &[u8]) -> bool {
-    Certificate::from_der(certificate).is_ok_and(|certificate| {
-        let signed = certificate.tbs_certificate();
-        let is_authority = matches!(signed.get_extension(), Ok(Some((_, BasicConstraints { ca: true, .. }))));
-        signed.version() == Version::V3 && !is_authority
-    })
 }
 
 fn fault(error: webpki::Error) -> CertificateError {
