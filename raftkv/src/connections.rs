@@ -10,7 +10,7 @@ use mpcal_runtime::host::{self, Listener, Stream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// The number of connections beyond the limit that are told why they are refused. Further ones are closed at once.
+/// The number of connections beyond the limit that receive an error message. Further ones are closed at once.
 const MAX_REFUSALS: usize = 32;
 /// The time for which a refused connection stays open to receive its error.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);

@@ -290,7 +290,7 @@ async fn restart_without_data(server: usize, servers: &mut Servers) -> Result<()
     servers.wait_until_healthy().await?;
     servers.wipe(server)?;
     if servers.system == System::Etcd {
-        // etcd notices the loss only if it is told to form a new cluster.
+        // etcd notices the loss only if it is configured to form a new cluster.
         servers.all[server].joins = None;
     }
     servers.spawn(server)?;
