@@ -117,7 +117,8 @@ impl Server {
             own.peers = peers;
         }
         if settings.forces_new_cluster {
-            last = data.force_new_cluster(&origin.0.identity, &details, &constants).await?;
+            data.check_repeated_force(&port, &last, &own.peers).await?;
+            last = data.force_new_cluster(&origin.0.identity, &last.retired, &details, &constants).await?;
             origin = data.origin(id, settings, &constants)?;
         }
 

@@ -129,7 +129,7 @@ impl ClientConnection {
         let service = self.service.clone();
 
         // Only the handshake can explain a refusal. It reveals no data, and each request is checked again.
-        let _ = host::timeout(RECOVERY_TIMEOUT, service.handle.recovered()).await;
+        let _ = host::timeout(RECOVERY_TIMEOUT, service.handle.ready()).await;
         if let Some(why) = refusal.or_else(|| service.access.check().err().map(|error| error.to_string())) {
             return host::timeout(HANDSHAKE_TIMEOUT, wire::refuse(stream, service.secret.is_some(), &why)).await?;
         }

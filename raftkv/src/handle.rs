@@ -146,14 +146,28 @@ impl Handle {
         self.parts.sessions.read_barrier().await
     }
 
-    /// Waits until the state machine reflects everything that this server may have acknowledged before it started.
+    /// Waits until a restarted server has applied again the entries that its files show to be committed. This needs no
+    /// other server.
+    ///
+    /// After a power loss or damage, that state may lack acknowledged writes. Wait for [`ready`](Self::ready) before
+    /// serving it.
+    pub async fn recovered(&self) {
+        let mut progress = self.parts.published.progress.subscribe();
+        // The handle keeps the sender, so waiting cannot fail.
+        let _ = progress.wait_for(|progress| progress.recovered.is_some_and(|index| progress.applied >= index)).await;
+    }
+
+    /// Waits until the state machine reflects everything that this server may have acknowledged before it started. The
+    /// server refuses all clients until then.
     ///
     /// This needs a leader only if the server is new, or cannot tell whether the last entries of its log are committed.
-    pub async fn recovered(&self) {
+    pub async fn ready(&self) {
         self.parts.gate.opened().await;
     }
 
     /// Returns the server's state machine, which reflects the applied entries that depend on no pending disk write.
+    ///
+    /// It may be empty or outdated until the server is [`ready`](Self::ready).
     #[must_use]
     pub fn state_machine(&self) -> &Shared<Machine> {
         &self.machine

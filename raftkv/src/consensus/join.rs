@@ -24,6 +24,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time for which a newcomer keeps asking if no member answers.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The number of questions after which a silent member counts as stopped.
+const ATTEMPTS: usize = 3;
 
 /// The newcomer's peer address and, in an answer, the member's configuration.
 type Packet = (Str, Seq<Configuration>);
@@ -54,6 +56,13 @@ impl Lookup {
         let _ = self.mailboxes.try_send(&(MEMBER + NEWCOMER - self.index), packet);
     }
 
+    /// Asks the member at `other` for its configuration, on behalf of the server at `own`.
+    async fn ask(&self, other: &Address, own: &Address) -> Option<Configuration> {
+        self.send(other.clone(), &(own.to_string().into(), Seq::new())).await;
+        let (_, answer) = host::timeout(ANSWER_TIMEOUT, self.mailboxes.receive(&NEWCOMER)).await.ok()?;
+        answer.at(1).ok().cloned()
+    }
+
     /// Answers newcomers. Never returns.
     pub(crate) async fn answer(self, configuration: Shared<Configuration>) {
         loop {
@@ -70,22 +79,18 @@ impl Lookup {
 pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Result<i64> {
     let (own, source) = (&settings.own()?.peers, &settings.source);
     let others: Vec<_> = settings.initial_cluster.iter().filter(|member| member.peers != *own).collect();
-    let (lookup, question) = (Lookup::open(port, NEWCOMER)?, (own.to_string().into(), Seq::new()));
+    let lookup = Lookup::open(port, NEWCOMER)?;
     let mut deadline = host::now() + SILENCE_TIMEOUT;
     let mut failure = format!("no other member of the initial cluster answers: check their addresses in {source}");
     for other in others.iter().cycle() {
         if host::now() >= deadline {
             break;
         }
-        lookup.send(other.peers.clone(), &question).await;
-        let Ok((_, answer)) = host::timeout(ANSWER_TIMEOUT, lookup.mailboxes.receive(&NEWCOMER)).await else {
-            continue;
-        };
-        let Some(configuration) = answer.iter().next() else { continue };
+        let Some(configuration) = lookup.ask(&other.peers, own).await else { continue };
         let found = configuration.members.iter().find(|(_, member)| Details::of(member).peers().as_ref() == Some(own));
         failure = match found {
             Some((id, member)) if member.disk == 0 => {
-                port.update(configuration);
+                port.update(&configuration);
                 return Ok(id);
             }
             Some((id, _)) => format!(
@@ -99,4 +104,23 @@ pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Re
         host::sleep(ANSWER_TIMEOUT / 5).await;
     }
     bail!("cannot join the cluster: {failure}")
+}
+
+/// Returns `true` if a member of `configuration` other than `id`, which is at `own`, is running in the same cluster.
+pub(super) async fn has_running_peer(
+    port: &PeerPort,
+    configuration: &Configuration,
+    id: i64,
+    own: &Address,
+) -> Result<bool> {
+    let lookup = Lookup::open(port, NEWCOMER)?;
+    let others = configuration.members.iter().filter(|(other, _)| *other != id);
+    let addresses: Vec<_> = others.filter_map(|(_, member)| Details::of(member).peers()).collect();
+
+    for address in addresses.iter().cycle().take(ATTEMPTS * addresses.len()) {
+        if lookup.ask(address, own).await.is_some_and(|theirs| theirs.cluster == configuration.cluster) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

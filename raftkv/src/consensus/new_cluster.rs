@@ -4,13 +4,16 @@
 //! keeps later members from replaying the old configurations. The cluster and the disk get new identities, so the old
 //! members and the survivor refuse each other.
 
-use anyhow::{anyhow, Result};
+use anyhow::{anyhow, ensure, Result};
 use mpcal_runtime::conformance::commit;
+use mpcal_runtime::host::Address;
 use mpcal_runtime::value::{Function, Seq, Set};
 use mpcal_runtime::MappingMacro;
 
 use super::data_directory::DataDirectory;
+use super::join;
 use super::members::{self, Details};
+use super::peers::PeerPort;
 use super::raft_log::Contents;
 use crate::raft::{Configuration, Constants, Identity, Member, Snapshot, NOBODY};
 
@@ -19,10 +22,31 @@ use crate::raft::{Configuration, Constants, Identity, Member, Snapshot, NOBODY};
 const SKIPPED_TERMS: i64 = 1_000_000;
 
 impl DataDirectory {
-    /// Makes the server with the identity `old` the only member, in one record of the write-ahead log. Returns the new configuration.
+    /// Fails if this server, at `own`, has forced its `current` cluster, and a member that was added since is running.
+    /// The flag has then been left on, and would split a working cluster.
+    pub(crate) async fn check_repeated_force(
+        &self,
+        port: &PeerPort,
+        current: &Configuration,
+        own: &Address,
+    ) -> Result<()> {
+        let identity = self.identity.load();
+        let has_forced = identity.cluster == current.cluster && self.term.load() > SKIPPED_TERMS;
+
+        ensure!(
+            !has_forced || !join::has_running_peer(port, current, identity.server, own).await?,
+            "--force-new-cluster has already taken effect, and members that were added since are running: remove the \
+             flag. To drop those members, stop them first"
+        );
+        Ok(())
+    }
+
+    /// Makes the server with the identity `old` the only member, in one record of the write-ahead log. Its old disk
+    /// joins the `retired` ones. Returns the new configuration.
     pub(crate) async fn force_new_cluster(
         &mut self,
         old: &Identity,
+        retired: &Set<i64>,
         details: &Details,
         constants: &Constants,
     ) -> Result<Configuration> {
@@ -44,7 +68,7 @@ impl DataDirectory {
             cluster: identity.cluster,
             voters: Set::from([server]),
             members: Function::from_iter([(server, member)]),
-            retired: Set::from([old.disk]),
+            retired: retired.iter().copied().chain([old.disk]).collect(),
         };
         let snapshot = Snapshot { index, machine, from: index, term, end: 0, configuration: configuration.clone() };
 

@@ -29,6 +29,8 @@ pub(crate) struct Progress {
     pub commit: i64,
     /// The term of the last applied entry.
     pub applied_term: i64,
+    /// The commit index that the server recovered when it started, once that is known.
+    pub recovered: Option<i64>,
 }
 
 /// The applied state of a server, as far as it depends only on what is on disk.
@@ -54,7 +56,6 @@ pub(crate) struct Publisher {
     pub published: Published,
     updates: OutputReceiver<Update>,
     file: AppliedFile,
-    has_published: bool,
 }
 
 /// Creates the model's `mark` and its publisher. `machine` and `settled` are the model's variables.
@@ -72,7 +73,7 @@ pub(crate) fn open(
     };
     let ((sender, updates), recovered) = (output(MAX_UPDATES), Mark { index, term, commit: 0 });
     let marker = Marker { recovered, machine: machine.clone(), settled: settled.clone(), updates: sender };
-    (marker, Publisher { published, updates, file, has_published: false })
+    (marker, Publisher { published, updates, file })
 }
 
 impl raft::Marked for Marker {}
@@ -115,10 +116,12 @@ impl Publisher {
     /// Publishes the newest among `first` and the updates that are ready.
     fn publish(&mut self, first: Option<Update>) {
         let updates = first.into_iter().chain(std::iter::from_fn(|| self.updates.try_receive()));
-        let Some((mark, machine, configuration)) = updates.last() else { return };
+        let mut recovered = self.published.progress.borrow().recovered;
+        let is_first = recovered.is_none();
+        let newest = updates.inspect(|(mark, ..)| _ = recovered.get_or_insert(mark.commit)).last();
+        let Some((mark, machine, configuration)) = newest else { return };
         self.file.advance(EntryId { term: mark.term, index: mark.index });
 
-        let is_first = !std::mem::replace(&mut self.has_published, true);
         let published = &self.published;
         if let Some(released) = published.released.get() {
             released.store(to_released::machine(&machine));
@@ -128,6 +131,11 @@ impl Publisher {
         if has_changed || is_first {
             published.configuration.send_replace(configuration);
         }
-        published.progress.send_replace(Progress { applied: mark.index, commit: mark.commit, applied_term: mark.term });
+        published.progress.send_replace(Progress {
+            applied: mark.index,
+            commit: mark.commit,
+            applied_term: mark.term,
+            recovered,
+        });
     }
 }

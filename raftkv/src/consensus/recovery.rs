@@ -53,6 +53,7 @@ impl RecoveryGate {
         let file = AppliedFile::path(&settings.data);
         let file = file.display();
         let last = contents.last();
+        let last_term = contents.log.iter().fold(contents.snapshot.term, |_, entry| entry.term);
         let last_write = last_write(contents);
         let known = applied.unwrap_or_default();
 
@@ -77,7 +78,8 @@ impl RecoveryGate {
         let reason = match doubt.filter(|_| !is_only_voter) {
             Some(doubt) => format!(
                 "this member cannot show that its data is current, because {doubt}. Start a majority of the members; \
-                 if they are lost for good, restart this one with --force-new-cluster"
+                 if they are lost for good, restart this one with --force-new-cluster. Its log ends in term \
+                 {last_term}, at index {last}"
             ),
             None if last == 0 => format!(
                 "this member has no data in {} yet, and waits for a leader: start a majority of the members",

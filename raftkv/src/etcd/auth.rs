@@ -8,7 +8,7 @@
 //! - An administrative call, and any call that is about to be denied, first waits for the copy to catch up.
 //!
 //! An empty store has authentication disabled, so no call gets here before the server has
-//! [recovered](crate::handle::Handle::recovered).
+//! [recovered](crate::handle::Handle::ready).
 
 mod audit;
 pub(super) mod needs;

@@ -173,7 +173,7 @@ impl EtcdService {
     ///
     /// After a restart, this waits until the server has recovered.
     pub(super) async fn serializable_store(&self) -> Result<Store, Status> {
-        self.handle.recovered().await;
+        self.handle.ready().await;
         Ok(self.state.now())
     }
 

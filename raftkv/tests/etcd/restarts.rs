@@ -26,7 +26,7 @@ async fn start(data: &Path, flags: &[(&str, &str)]) -> Result<(Server, Gateway)>
     ];
 
     let server = Server::start(&settings(&[&own, flags].concat())?).await?;
-    server.handle.recovered().await;
+    server.handle.ready().await;
     Ok((server, Gateway::new(port)))
 }
 

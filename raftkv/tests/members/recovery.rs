@@ -64,7 +64,10 @@ async fn refusal(operator: &Operator, node: usize) -> Result<Option<String>> {
         request(node, "POST /v3/maintenance/status", "{}"),
     ];
     let responses = try_join_all(calls).await?;
-    if responses.iter().all(|response| response.contains("503 Service Unavailable")) {
+
+    // A backup gets a status that clients do not retry.
+    let statuses = responses.iter().filter_map(|response| response.split(' ').nth(1));
+    if statuses.eq(["503", "503", "503", "400", "503"]) {
         return Ok(responses.last().cloned());
     }
 
@@ -212,8 +215,14 @@ fn a_forced_cluster_keeps_the_whole_log_and_refuses_its_old_members() {
             write_files(&operator, member, files).await;
         }
 
-        operator.start(node, forced(node)).await;
-        assert_eq!(refusal(&operator, node).await?, None);
+        operator.start(node, settings(node, 3)).await;
+        assert!(refusal(&operator, node).await?.is_some_and(|reason| reason.contains("Its log ends in term")));
+
+        // A second start with the flag must not forget the disk that the old members know.
+        for _ in 0..2 {
+            operator.start(node, forced(node)).await;
+            assert_eq!(refusal(&operator, node).await?, None);
+        }
         operator.start(node, settings(node, 3)).await;
         let survivor = operator.handle(node);
         survivor.run(put("forced")).await?;
@@ -235,6 +244,51 @@ fn a_forced_cluster_keeps_the_whole_log_and_refuses_its_old_members() {
         joining.consensus.joins = true;
         operator.start(first, joining).await;
         assert_eq!(refusal(&operator, first).await?, None);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_flag_that_is_left_on_does_not_split_a_forced_cluster() {
+    scenario(|operator| async move {
+        operator.found().await;
+        stop_all(&operator).await;
+        operator.start(1, forced(1)).await;
+        for node in [2, 3] {
+            operator.handle(1).add_member(&peer_url(node), false).await?;
+            let mut joining = operator::settings(node, 3, "empty");
+            joining.consensus.joins = true;
+            operator.start(node, joining).await;
+            operator.handle(node).ready().await;
+        }
+
+        operator.start(1, forced(1)).await;
+        assert!(refusal(&operator, 1).await?.is_some_and(|reason| reason.contains("remove the flag")));
+        operator.start(1, settings(1, 3)).await;
+        operator.handle(1).run(put("kept")).await?;
+        assert_eq!(operator.handle(1).members().len(), 3);
+
+        stop_all(&operator).await;
+        operator.start(1, forced(1)).await;
+        let survivor = operator.handle(1);
+        survivor.ready().await;
+        assert!(has(&survivor, "kept"));
+        assert_eq!(survivor.members().len(), 1);
+        Ok(())
+    });
+}
+
+/// A program may wait for each server to recover before it starts the next.
+#[test]
+fn a_founder_recovers_without_its_peers_but_is_not_ready() {
+    scenario(|operator| async move {
+        operator.start(1, settings(1, 3)).await;
+        let founder = operator.handle(1);
+        host::timeout(SECOND, founder.recovered()).await?;
+        assert!(host::timeout(2 * SECOND, founder.ready()).await.is_err());
+
+        operator.start(2, settings(2, 3)).await;
+        founder.ready().await;
         Ok(())
     });
 }

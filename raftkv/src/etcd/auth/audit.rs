@@ -49,7 +49,7 @@ impl EtcdService {
     /// Logs the changes that this server applies, whichever member has received them. Never returns.
     pub(in crate::etcd) async fn log_applied_changes(self) {
         let current = || self.auth.policy(&self.handle.machine.load().store).1;
-        self.handle.recovered().await;
+        self.handle.ready().await;
 
         let mut before = current();
         let mut version = 0;

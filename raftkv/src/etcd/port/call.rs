@@ -97,7 +97,12 @@ impl<'c> Call<'c> {
         }
 
         // An outdated store may have authentication disabled, so this precedes all access checks.
-        service.handle.parts.gate.pass().await.map_err(Status::unavailable)?;
+        if let Err(reason) = service.handle.parts.gate.pass().await {
+            // `etcdctl snapshot save` has no time limit, and would keep retrying its only endpoint.
+            let is_backup = self.method.name == "etcdserverpb.Maintenance/Snapshot";
+            let code = if is_backup { Code::FailedPrecondition } else { Code::Unavailable };
+            return Err(Status::new(code, reason));
+        }
 
         let is_learner = service.handle.is_learner();
         match (&self.method.handler, input) {
