@@ -335,6 +335,21 @@ fn a_sequence_is_folded_from_its_first_element() {
 }
 
 #[test]
+fn a_lambda_can_pass_its_parameter_twice() {
+    let operators = "Mix(a, b, c) == 100 * a + 10 * b + c One(f(_)) == f(1) Two(f(_, _)) == f(1, 2)";
+    for (expression, value) in [
+        ("One(LAMBDA v : Mix(v, v, v))", 111),
+        ("One(LAMBDA v : Mix(x, v, v))", 311),
+        ("Two(LAMBDA v, w : Mix(w, v, w))", 212),
+        ("Two(LAMBDA v, w : Mix(x, v, w))", 312),
+    ] {
+        let block = format!("variables x = 3; process (p = 1) {{ step: x := {expression}; assert x = {value} }}");
+        let output = Model::new(operators, &block, "TRUE", "K = 1 V = 1").run("verify", "");
+        assert!(output.status.success(), "{expression}: {output:?}");
+    }
+}
+
+#[test]
 fn operators_of_a_let_can_be_used_inside_recursive_definitions() {
     let walk = r"Walk(f(_)) == LET r[k \in 0..1] == IF k = 0 THEN f(0) ELSE r[0] IN r[1]";
     for expression in [

@@ -545,14 +545,15 @@ fn bindings_are_tuple(definition: &Definition) -> bool {
 /// Returns `true` if a `LAMBDA` only forwards its parameters to a call, as in `LAMBDA x, y : Op(a, x, y)`.
 ///
 /// `names` are the parameters, and `args` are the arguments of the call. `args` must end with `names`, and any earlier
-/// argument must be a plain name.
+/// argument must be a plain name from outside the `LAMBDA`.
 fn is_eta(names: &[BoundId], args: &[Expr]) -> bool {
-    args.len() >= names.len()
-        && args[args.len() - names.len()..]
-            .iter()
-            .zip(names)
-            .all(|(a, n)| matches!(a.kind, ExprKind::Bound(b) if b == *n))
-        && args[..args.len() - names.len()].iter().all(|a| FreeName::of(a).is_some())
+    let Some(captured_count) = args.len().checked_sub(names.len()) else { return false };
+    let (captured, forwarded) = args.split_at(captured_count);
+
+    let is_name = |argument: &Expr, name: &BoundId| matches!(argument.kind, ExprKind::Bound(own) if own == *name);
+    let is_outer =
+        |argument: &Expr| FreeName::of(argument).is_some() && !names.iter().any(|name| is_name(argument, name));
+    forwarded.iter().zip(names).all(|(argument, name)| is_name(argument, name)) && captured.iter().all(is_outer)
 }
 
 fn builtin(name: &str, arity: usize) -> Option<&'static Operator> {
