@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use mpcal_tests::tier::{is_nightly, sample};
+use mpcal_tests::tier::is_nightly;
 use mpcal_tests::{copy_of_models, files, root, Tools};
 use serde_json::Value;
 
@@ -277,26 +277,50 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
 }
 mpcal_tests::test_with_tlc!(each_injected_raft_bug_is_found);
 
-/// These configurations are checked only with `verify`, because TLC takes too long.
-#[test]
-fn lease_membership_and_liveness_configurations_hold() {
-    let small = [
-        "liveness.cfg",
-        "quorum.cfg",
-        "single.cfg",
-        "forwarding.cfg",
-        "bytes.cfg",
-        "founding.cfg",
-        "old-copy.cfg",
-        "heartbeats.cfg",
-        "batching.cfg",
-    ];
-    for config in
-        sample(["leases.cfg", "lease-transfer.cfg", "learners.cfg", "lost-disk.cfg"], 1).into_iter().chain(small)
-    {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(["verify", "--config", config, "raftkv.tla"]).current_dir(example()).output();
-        let output = output.expect("the command runs");
-        assert!(output.status.success(), "{config}: {}", mpcal_tests::text(&output));
+/// The configurations that only the full-size suite checks.
+const SLOW_CONFIGURATIONS: [&str; 11] = [
+    "forgotten",
+    "lease-transfer",
+    "leases",
+    "lost-disk",
+    "members",
+    "old-terms",
+    "pre-vote",
+    "raftkv",
+    "reads",
+    "trailing",
+    "transfer",
+];
+
+/// Checks the unmodified model under the slow configurations, or under all others.
+fn assert_configurations_hold(is_slow: bool) {
+    let mut checked_count = 0;
+    for config in files(&example(), "cfg") {
+        let name = config.file_stem().unwrap().to_str().unwrap();
+
+        // `trace.cfg` has the unbounded constants of a real cluster.
+        if name == "trace" || SLOW_CONFIGURATIONS.contains(&name) != is_slow {
+            continue;
+        }
+
+        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+            .args(["verify", "--config", &format!("{name}.cfg"), "raftkv.tla"])
+            .current_dir(example())
+            .output()
+            .expect("the command runs");
+        assert!(output.status.success(), "{name}: {}", mpcal_tests::text(&output));
+        checked_count += 1;
     }
+    assert!(checked_count >= SLOW_CONFIGURATIONS.len());
+}
+
+#[test]
+fn the_quick_configurations_hold() {
+    assert_configurations_hold(false);
+}
+
+#[test]
+#[cfg_attr(not(nightly), ignore = "slow: cargo xtask nightly")]
+fn the_slow_configurations_hold() {
+    assert_configurations_hold(true);
 }
