@@ -98,7 +98,13 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
     if holds && holds_in_tlc {
         let ours = ["distinct", "depth"].map(|count| report[count].as_u64().unwrap_or_default());
         let (_, distinct, depth) = sizes(&printed).expect("TLC counts states");
-        assert_eq!(ours, [distinct, depth], "{config}: {report}\n{printed}");
+
+        // TLC also reports success at its time limit. Its counts are then lower bounds.
+        if printed.contains(" 0 states left on queue") {
+            assert_eq!(ours, [distinct, depth], "{config}: {report}\n{printed}");
+        } else {
+            assert!(ours[0] >= distinct && ours[1] >= depth, "{config}: {report}\n{printed}");
+        }
     } else {
         let states = printed.lines().filter(|line| line.starts_with("State ")).count();
         let ours = report["behaviour"].as_array().map_or(0, Vec::len);
